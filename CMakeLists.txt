@@ -215,7 +215,7 @@ if(LANCE_SERVER)
   add_subdirectory(actors)
   # In position-independent code g++ inlines no exported function, unless it is told that no other
   # library replaces one. These libraries have the small functions on the way of each record.
-  foreach(library runtime wire storage cluster actors)
+  foreach(library runtime wire storage cluster shard actors)
     target_compile_options(lance_${library} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-fno-semantic-interposition>)
   endforeach()
 endif()

@@ -1,6 +1,15 @@
-lance_library(actors BY_ROOM 14
-  PUBLIC lance::runtime lance::wire lance::storage lance::cluster lance::config lance_client
-    lance::kafka_client caf::core caf::io
+# The simulators link the shard without the rest of the server.
+file(GLOB shard_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}"
+  compaction/*.cpp messages/*.cpp shard/*.cpp)
+list(APPEND shard_sources peers/append_copies.cpp peers/peer_outbox.cpp remote/audit_figures.cpp
+  remote/segment_service.cpp)
+add_library(lance_shard STATIC ${shard_sources})
+add_library(lance::shard ALIAS lance_shard)
+target_link_libraries(lance_shard PUBLIC lance::cluster caf::core lance_strict)
+lance_units_by_room(lance_shard 14 ${shard_sources})
+
+lance_library(actors BY_ROOM 14 WITHOUT ${shard_sources}
+  PUBLIC lance::shard lance::config lance_client lance::kafka_client caf::io
   PRIVATE lance::schemas nlohmann_json::nlohmann_json prometheus-cpp::core PkgConfig::RE2
     OpenSSL::Crypto)
 

@@ -400,9 +400,32 @@ int main(int count, char** values) {
   auto* beginning = app.add_subcommand(
       "new-cluster", "after the other nodes of a cluster are lost for good: show what this stopped "
                      "node has, and with --yes make it the first node of a new cluster");
-  beginning->add_flag("--from-bucket", given.from_bucket,
-                      "all nodes are lost: restore the cluster from the bucket of [remote] into an "
-                      "empty data directory; the bucket is only read");
+  auto* from_bucket = beginning->add_flag(
+      "--from-bucket", given.from_bucket,
+      "all nodes are lost: restore the cluster from the bucket of [remote] into an "
+      "empty data directory; the bucket is only read");
+  beginning
+      ->add_option("--cluster", new_cluster.cluster,
+                   "restore the cluster with this uuid; default: the owner of the prefix")
+      ->needs(from_bucket);
+  beginning
+      ->add_flag("--skip-unreadable", new_cluster.skip_unreadable,
+                 "restore without objects that the store refuses, such as archived ones, and "
+                 "without missing last objects")
+      ->needs(from_bucket);
+  beginning
+      ->add_option("--rewind", new_cluster.rewind,
+                   "let this consumer group repeat the input whose results may be lost")
+      ->needs(from_bucket);
+  auto* rewind_all = beginning
+                         ->add_flag("--rewind-all", new_cluster.rewind_all,
+                                    "rewind all consumer groups that the report names")
+                         ->needs(from_bucket);
+  beginning
+      ->add_flag("--keep-offsets", new_cluster.keep_offsets,
+                 "keep the offsets of the groups that are not rewound, without a warning")
+      ->needs(from_bucket)
+      ->excludes(rewind_all);
   beginning->add_flag("--yes", new_cluster.yes, "do it; without this flag nothing is changed");
   beginning->add_flag("--json", new_cluster.json, "print JSON instead of text");
   beginning->callback([&] { given.new_cluster = new_cluster; });

@@ -58,6 +58,7 @@ class remote_judge {
     } else {
       server(place->bucket);
       credentials();
+      encryption();
     }
     return std::move(flaws_);
   }
@@ -74,6 +75,10 @@ class remote_judge {
   void without_server(const std::string& sentence) {
     if (!remote_.endpoint.empty())
       add("endpoint", sentence);
+    if (!remote_.server_side_encryption.empty())
+      add("server_side_encryption", sentence);
+    if (!remote_.kms_key_id.empty())
+      add("kms_key_id", sentence);
     for (const auto& key : credentials_keys)
       if (is_set(key))
         add(key.name, sentence);
@@ -107,6 +112,19 @@ class remote_judge {
       add("path_style", "= false needs a DNS name in remote.endpoint: set it to true");
     else if (bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") != bucket.npos)
       add("path_style", "= false needs a bucket whose name is a DNS name: set it to true");
+  }
+
+  void encryption() {
+    const auto& algorithm = remote_.server_side_encryption;
+    if (!algorithm.empty() && algorithm != "AES256" && algorithm != "aws:kms")
+      return add("server_side_encryption", "must be AES256, aws:kms or empty");
+    if (remote_.kms_key_id.empty())
+      return;
+    if (algorithm != "aws:kms")
+      add("kms_key_id", "needs remote.server_side_encryption = \"aws:kms\"");
+    else if (!is_word_with(remote_.kms_key_id, "-_.:/"))
+      add("kms_key_id",
+          "must be the id, alias or ARN of a key, with letters, digits and - _ . : /");
   }
 
   void credentials() {

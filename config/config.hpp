@@ -19,6 +19,7 @@ enum class log_level : std::uint8_t { debug, info, warning, error, off };
 enum class log_format : std::uint8_t { text, json };
 enum class tls_version : std::uint8_t { tls_1_2, tls_1_3 };
 enum class principal_meaning : std::uint8_t { automatic, kafka, legacy };
+enum class retention_rule : std::uint8_t { automatic, at_least, at_most };
 enum class credentials_kind : std::uint8_t { file, environment, web_identity, container, instance };
 
 struct node_section {
@@ -129,6 +130,7 @@ struct retention_section {
   std::uint64_t grace_s = 60;
   std::uint64_t max_age_s = 0;
   std::uint64_t max_bytes = 0;
+  retention_rule rule = retention_rule::automatic;
 };
 
 struct compaction_section {
@@ -230,6 +232,8 @@ struct remote_section {
   std::string sts_endpoint;
   std::string token_file;
   std::string role_arn;
+  std::string server_side_encryption;
+  std::string kms_key_id;
   std::uint64_t cache_bytes = 1 * GiB;
   std::uint64_t segment_s = 3600;
   std::uint64_t state_s = 60;

@@ -322,6 +322,10 @@ constexpr key key_table[] = {
      [](config& c) -> field { return &c.retention.max_bytes; },
      "Size above which the oldest segments are deleted, for topics without a policy of their own; "
      "0: unlimited."},
+    {"retention", "rule", kind::choice, [](config& c) -> field { return choice(c.retention.rule); },
+     "What a retention.bytes that is set from now on means: at-least keeps this size, as Kafka "
+     "does; auto: at-least in a new cluster, else an upper limit with a warning.",
+     0, unbounded, "auto|at-least|at-most"},
 
     {"compaction", "key_map_bytes", kind::size,
      [](config& c) -> field { return &c.compaction.key_map_bytes; },
@@ -532,6 +536,12 @@ constexpr key key_table[] = {
      "token, if the service asks for one."},
     {"remote", "role_arn", kind::text, [](config& c) -> field { return &c.remote.role_arn; },
      "For web_identity: the role to assume; empty: the service chooses it by the token."},
+    {"remote", "server_side_encryption", kind::text,
+     [](config& c) -> field { return &c.remote.server_side_encryption; },
+     "Encryption that each upload asks the store for: AES256 or aws:kms; empty: the default of the "
+     "bucket."},
+    {"remote", "kms_key_id", kind::text, [](config& c) -> field { return &c.remote.kms_key_id; },
+     "For aws:kms: the id, alias or ARN of the key; empty: the default key of the store."},
     {"remote", "cache_bytes", kind::size, [](config& c) -> field { return &c.remote.cache_bytes; },
      "Disk space in the data directory for records that consumers read from the bucket.", mib,
      64 * 1024 * 1024 * mib},

@@ -32,7 +32,15 @@ void blocking_thread::submit(blocking_job& job) {
   wanted_.notify_one();
 }
 
-bool blocking_thread::deliver() {
+void polled_runner::add_done(blocking_job& job) noexcept {
+  auto* head = done_.load(std::memory_order_relaxed);
+  do {
+    job.next = head;
+  } while (!done_.compare_exchange_weak(head, &job, std::memory_order_release,
+                                        std::memory_order_relaxed));
+}
+
+bool polled_runner::deliver() {
   auto* newest = done_.exchange(nullptr, std::memory_order_acquire);
   blocking_job* oldest = nullptr;
   while (newest != nullptr) { // done in stack order; finished in the order they were run
@@ -67,11 +75,7 @@ void blocking_thread::loop(const blocking_options& options) {
       last_ = nullptr;
     hold.unlock();
     job->run();
-    auto* head = done_.load(std::memory_order_relaxed);
-    do {
-      job->next = head;
-    } while (!done_.compare_exchange_weak(head, job, std::memory_order_release,
-                                          std::memory_order_relaxed));
+    add_done(*job);
     waker_(context_);
     hold.lock();
   }

@@ -41,21 +41,35 @@ struct blocking_options {
   close_policy closes = close_policy::direct;
 };
 
-/// Runs jobs one after the other in the order given. The queue is intrusive: its bound is the
-/// number of jobs that exist (each log and each read slot owns exactly one or two).
-class blocking_thread final : public job_runner {
+/// A runner whose owner polls for the jobs that have run. Simulators implement it without a thread.
+class polled_runner : public job_runner {
  public:
-  /// `waker` is called on the helper thread whenever a job is ready for deliver().
-  blocking_thread(void (*waker)(void*), void* context, const blocking_options& options = {});
-  /// Finishes what was submitted (without finish()), then joins.
-  ~blocking_thread();
+  virtual ~polled_runner() = default;
 
-  void submit(blocking_job& job) override;
   /// Calls finish() of all done jobs, on the caller's thread; true if there were any.
   bool deliver();
   [[nodiscard]] bool ready() const noexcept {
     return done_.load(std::memory_order_acquire) != nullptr;
   }
+
+ protected:
+  /// Queues a job that has run for deliver(). Any thread may call it.
+  void add_done(blocking_job& job) noexcept;
+
+ private:
+  std::atomic<blocking_job*> done_{nullptr};
+};
+
+/// Runs jobs one after the other in the order given. The queue is intrusive: its bound is the
+/// number of jobs that exist (each log and each read slot owns exactly one or two).
+class blocking_thread final : public polled_runner {
+ public:
+  /// `waker` is called on the helper thread whenever a job is ready for deliver().
+  blocking_thread(void (*waker)(void*), void* context, const blocking_options& options = {});
+  /// Finishes what was submitted (without finish()), then joins.
+  ~blocking_thread() override;
+
+  void submit(blocking_job& job) override;
 
  private:
   void loop(const blocking_options& options);
@@ -67,7 +81,6 @@ class blocking_thread final : public job_runner {
   blocking_job* first_ = nullptr;
   blocking_job* last_ = nullptr;
   bool stop_ = false;
-  std::atomic<blocking_job*> done_{nullptr};
   std::thread thread_;
 };
 

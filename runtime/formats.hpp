@@ -54,8 +54,13 @@
 //                          tiered storage: remote parts of logs, their messages, the entries and
 //                          commands of the bucket, and all objects in it
 //       6  (0.6.0)         data directories and clusters with a uuid of version 12
+//                          recovery: the lineage of a cluster, rewinds and lost logs in `__meta`;
+//                          checkpoints in the bucket
+//                          uploaded ends of logs, in ReportLogs and in `__meta`
+//                          reset marks of committed offsets in `__groups`
 //                          term queries, which nodes send to those that read this level
 //                          urgent appends, which followers take on a full disk
+//                          the setting `lance.retention.rule` of topics
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 //
@@ -70,10 +75,15 @@
 
 namespace lance::runtime {
 
+inline constexpr std::uint32_t recovery_level = 6;
 inline constexpr std::uint32_t term_queries_level = 6;
 inline constexpr std::uint32_t urgent_appends_level = 6;
+/// The lookup of the newest record takes the record at which it starts.
+inline constexpr std::uint32_t newest_record_from_level = 6;
 /// Clusters that were founded at this level close idle connections of Kafka's clients by default.
 inline constexpr std::uint32_t idle_connections_level = 6;
+/// Clusters that were founded at this level also give retention.bytes Kafka's meaning by default.
+inline constexpr std::uint32_t retention_rule_level = 6;
 
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9, 2b7aa40 wrote 10, 76962d8 wrote 11.

@@ -23,6 +23,7 @@
 #include "runtime/blocking_thread.hpp"
 #include "runtime/buffer_pool.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/lane_timer.hpp"
 #include "runtime/placement.hpp"
 #include "runtime/reactor.hpp"
 #include "runtime/result.hpp"
@@ -64,16 +65,6 @@ class pollable {
 
  protected:
   ~pollable() = default;
-};
-
-/// A deadline on a lane. Owned by whoever waits for it, who calls lane::forget() before it dies.
-class lane_timer {
- public:
-  virtual void expired(std::uint64_t now_ns) = 0;
-  std::uint64_t deadline_ns = 0; ///< the lane's; 0: not armed
-
- protected:
-  ~lane_timer() = default;
 };
 
 class lane final : public caf::execution_unit {

@@ -188,6 +188,9 @@ enum class plant : std::uint8_t {
   remote_restore_revives,       ///< A restore ignores the first record that stays.
   remote_list_before_files,     ///< A stored list names a compacted file that was not uploaded.
   remote_lone_start_unreported, ///< A log that leads alone keeps its start to itself.
+  remote_end_deletes_offloaded, ///< After tiering has ended, a leader deletes what it has
+                                ///< offloaded.
+  remote_keep_for_gives_way,    ///< Keep-for gives way to a low disk that offloading can free.
   count
 };
 

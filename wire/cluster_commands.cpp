@@ -133,12 +133,44 @@ result<cluster_log> decode_cluster_log(byte_view payload) {
 
 // --- 56 ReportLogs -----------------------------------------------------------------------------
 
+namespace {
+
+// Nodes before format level 6 reject the last list, so a message without uploads omits it.
+struct report_with_uploads {
+  logs_report report{};
+  std::vector<upload_report> uploads{}; // Empty, or one for each start.
+  static void layout(auto& self, auto& io) {
+    logs_report::layout(self.report, io);
+    io.tail(self.uploads, {.count_max = reported_logs_max});
+  }
+};
+
+bool reports_uploads(const logs_report& report) {
+  return std::ranges::any_of(report.starts,
+                             [](const auto& each) { return each.uploaded != upload_report{}; });
+}
+
+} // namespace
+
 std::vector<std::byte> encode(const logs_report& report) {
-  return to_bytes(report);
+  if (!reports_uploads(report))
+    return to_bytes(report);
+  report_with_uploads message{report};
+  for (const auto& each : report.starts)
+    message.uploads.push_back(each.uploaded);
+  return to_bytes(message);
 }
 
 result<logs_report> decode_report_logs(byte_view payload) {
-  return from_bytes<logs_report>(payload);
+  auto message = from_bytes<report_with_uploads>(payload);
+  if (!message)
+    return tl::unexpected{message.error()};
+  auto& [report, uploads] = *message;
+  if (!uploads.empty() && uploads.size() != report.starts.size())
+    return fail(errc::invalid_request);
+  for (std::size_t at = 0; at < uploads.size(); ++at)
+    report.starts[at].uploaded = uploads[at];
+  return std::move(report);
 }
 
 } // namespace lance::wire

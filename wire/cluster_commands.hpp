@@ -295,12 +295,21 @@ struct log_report {
   friend bool operator==(const log_report&, const log_report&) = default;
 };
 
+/// The end of the records that a log's leader has seen in the bucket. Zeros mean none.
+struct upload_report {
+  batch_number batch{}; ///< An upper bound, for the comparison with the log start.
+  record_number record{};
+  static void layout(auto& self, auto& io) { io.all(self.batch, self.record); }
+  friend bool operator==(const upload_report&, const upload_report&) = default;
+};
+
 /// The leader of `__meta` deletes the objects of a copied log by its start, and a restore begins
 /// there. The log has these values already, so no grace applies. They need format level 5.
 struct start_report {
   log_id log{};
   batch_number start{};         ///< A log that leads alone begins here; 0 for any other log.
   record_number first_record{}; ///< DeleteRecords has deleted the records below this one.
+  upload_report uploaded{};     ///< Needs format level 6, and is encoded after all starts.
   static void layout(auto& self, auto& io) { io.all(self.log, self.start, self.first_record); }
   friend bool operator==(const start_report&, const start_report&) = default;
 };

@@ -12,27 +12,28 @@ namespace lance::wire {
 
 /// The state says what the next pass waits for. The states from `disk_space` on need an operator.
 enum class compaction_state : std::uint8_t {
-  off,          ///< Compaction was switched off, and the compacted part stays.
-  clean,        ///< No record is dirty.
-  running,      ///< A pass is under way.
-  queued,       ///< A pass is due, and the node compacts another partition.
-  grace,        ///< The grace after a start or a change of the settings has not ended.
-  open_segment, ///< The dirty records are in the segment that is being written.
-  min_lag,      ///< The dirty records are younger than min.compaction.lag.ms.
-  dirty_ratio,  ///< The dirty records are fewer than min.cleanable.dirty.ratio asks for.
-  transaction,  ///< An open transaction precedes the dirty records.
-  replica,      ///< A replica lacks the dirty records, or copies the compacted part.
-  disk_space,   ///< The disk has no space for an output file.
-  corrupted,    ///< The last pass found a corrupted batch.
-  failed,       ///< The last pass failed for another cause, which the server's log has.
+  off,             ///< Compaction was switched off, and the compacted part stays.
+  clean,           ///< No record is dirty.
+  running,         ///< A pass is under way.
+  queued,          ///< A pass is due, and the node compacts another partition.
+  grace,           ///< The grace after a start or a change of the settings has not ended.
+  open_segment,    ///< The dirty records are in the segment that is being written.
+  min_lag,         ///< The dirty records are younger than min.compaction.lag.ms.
+  dirty_ratio,     ///< The dirty records are fewer than min.cleanable.dirty.ratio asks for.
+  transaction,     ///< An open transaction precedes the dirty records.
+  replica,         ///< A replica lacks the dirty records, or copies the compacted part.
+  disk_space,      ///< The disk has no space for an output file.
+  corrupted,       ///< The last pass found a corrupted batch.
+  failed,          ///< The last pass failed for another cause, which the server's log has.
+  remote_segments, ///< The oldest records are only in the bucket.
 };
-[[nodiscard]] constexpr std::array<std::string_view, 13> words_of(compaction_state) noexcept {
-  return {"off",          "clean",     "running",     "queued",      "grace",
-          "open_segment", "min_lag",   "dirty_ratio", "transaction", "replica",
-          "disk_space",   "corrupted", "failed"};
+[[nodiscard]] constexpr std::array<std::string_view, 14> words_of(compaction_state) noexcept {
+  return {"off",          "clean",     "running",     "queued",         "grace",
+          "open_segment", "min_lag",   "dirty_ratio", "transaction",    "replica",
+          "disk_space",   "corrupted", "failed",      "remote_segments"};
 }
 [[nodiscard]] constexpr bool is_blocked(compaction_state state) noexcept {
-  return state >= compaction_state::disk_space;
+  return state >= compaction_state::disk_space && state <= compaction_state::failed;
 }
 
 struct compaction_pass {

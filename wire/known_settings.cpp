@@ -4,9 +4,10 @@
 #include <array>
 #include <charconv>
 
-#include "runtime/released_formats.hpp"
+#include "runtime/formats.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::wire {
 
@@ -72,6 +73,10 @@ constexpr std::array setting_rows = [] {
   };
 }();
 constexpr known_setting keep_for_row{keep_for_setting, "", setting_type::list};
+constexpr known_setting retention_rule_row{.name = retention_rule_setting,
+                                           .default_value = at_most_rule,
+                                           .type = setting_type::text,
+                                           .choices = "at-least, at-most, auto"};
 static_assert(std::ranges::is_sorted(setting_rows, {}, &known_setting::name));
 
 // Returns what the value has to be, or an empty text if it is that.
@@ -110,6 +115,8 @@ std::span<const known_setting> known_settings() noexcept {
 const known_setting* find_setting(std::string_view name) noexcept {
   if (name == keep_for_setting)
     return &keep_for_row;
+  if (name == retention_rule_setting)
+    return &retention_rule_row;
   const auto* const found = std::ranges::lower_bound(setting_rows, name, {}, &known_setting::name);
   return found != setting_rows.end() && found->name == name ? found : nullptr;
 }
@@ -148,6 +155,8 @@ std::string bounds_flaw_of(const known_setting& setting, std::string_view value)
 std::uint32_t level_of_setting(std::string_view name, std::string_view value) noexcept {
   if (name == keep_for_setting && !value.empty())
     return runtime::kept_groups_level;
+  if (name == retention_rule_setting && !value.empty())
+    return runtime::retention_rule_level;
   if (name == remote_enable_setting && value == "true")
     return runtime::remote_level;
   // A node of level 3 would ignore LogAppendTime, take an empty cleanup policy for `delete`, and

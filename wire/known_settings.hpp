@@ -38,7 +38,8 @@ struct known_setting {
   bool internal = false; ///< Kafka shows the setting only where it is set.
 };
 
-/// Returns all settings of Kafka in the order of their names. kept_groups.hpp has one more.
+/// Returns all settings of Kafka in the order of their names. find_setting() also knows LANCE's
+/// own.
 [[nodiscard]] std::span<const known_setting> known_settings() noexcept;
 /// Returns null if topics have no setting with this name.
 [[nodiscard]] const known_setting* find_setting(std::string_view name) noexcept;

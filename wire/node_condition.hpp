@@ -88,6 +88,7 @@ struct node_condition {
   bool lacks_cpu = false;        ///< The threads of the node wait for a CPU during its stall.
   std::optional<impairment> impaired{}; ///< The node is handed no logs to lead.
   std::uint64_t partitions_max = 0; ///< The node has memory for so many replicas. 0 means unknown.
+  std::optional<bool> reads_bucket{}; ///< None without a bucket, and before 0.6.0.
   static void layout(auto& self, auto& io) {
     io("version", self.version, {.bytes_max = condition_text_bytes_max});
     io("commit", self.commit, {.sparse = true, .bytes_max = condition_text_bytes_max});
@@ -100,6 +101,7 @@ struct node_condition {
     io("compaction", self.compaction, {.sparse = true});
     io("impaired", self.impaired, {.sparse = true, .open = true});
     io("partitions_max", self.partitions_max, {.sparse = true});
+    io("reads_bucket", self.reads_bucket, {.sparse = true});
   }
   friend bool operator==(const node_condition&, const node_condition&) = default;
 };

@@ -49,7 +49,7 @@ struct failed_store_request {
   }
 };
 
-/// The records [first, end) of a partition are one segment, on the disk or in the bucket.
+/// The records [first, end) of a partition are consecutive segments, or its compacted part.
 struct remote_segment {
   log_id log{};
   std::string topic{}; ///< The name is empty if the caller may not see the topic.
@@ -107,6 +107,11 @@ struct remote_report {
   /// At its present growth, the disk refuses writes in so many seconds.
   std::optional<std::uint64_t> disk_full_secs{};
   std::vector<remote_partition> partitions{}; ///< The node leads these partitions of the topic.
+
+  // Each replica compares a listing of the bucket with its manifest. Version 0.5.0 does not.
+  std::uint64_t missing_objects = 0;   ///< Offloaded segments that the listings lack.
+  std::uint64_t unlisted_replicas = 0; ///< Replicas without a listing since the node's start.
+  std::optional<std::uint64_t> listing_age_ms{}; ///< Age of the oldest listing of the others.
   static void layout(auto& self, auto& io) {
     io("standing", self.standing);
     io("standing_ms", self.standing_ms);
@@ -125,6 +130,9 @@ struct remote_report {
     io("state_age_ms", self.state_age_ms, {.sparse = true});
     io("cache_bytes", self.cache_bytes);
     io("unreadable", self.unreadable);
+    io("missing_objects", self.missing_objects, {.sparse = true});
+    io("unlisted_replicas", self.unlisted_replicas, {.sparse = true});
+    io("listing_age_ms", self.listing_age_ms, {.sparse = true});
     io("kept_folders", self.kept_folders);
     io("disk_full_secs", self.disk_full_secs, {.sparse = true});
     io("partitions", self.partitions, {.sparse = true});

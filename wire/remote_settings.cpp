@@ -5,6 +5,7 @@
 #include "wire/compaction_settings.hpp"
 #include "wire/control.hpp"
 #include "wire/known_settings.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::wire {
 
@@ -104,18 +105,19 @@ std::string tier_flaw_of(const topic_settings& all, const tier_limits& limits) {
 std::optional<remote_settings>
 remote_settings_of(const topic_settings& stored, const retention& limits, const remote_node& node) {
   const bool tiered = is_tiered(stored);
-  const bool ended = !tiered && value_of(stored, remote_ended_setting) == "true";
+  const bool ended = !tiered && !value_of(stored, remote_ended_setting).empty();
   if (!node.has_bucket || (!tiered && !ended && !node.copy_all))
     return std::nullopt;
   remote_settings made;
   made.frees_disk = tiered && value_of(stored, remote_copy_disable_setting) != "true";
   made.uploads = made.frees_disk || node.copy_all;
-  made.deletes_remote_part = ended;
+  made.has_ended = ended;
   if (made.frees_disk) {
     const auto ages = tier_ages(stored, limits);
     const tier_limits sizes{stored, "bytes", limits.max_bytes};
     made.local_age_ns = local_limit_of(ages, ms_in_ns);
     made.local_bytes = local_limit_of(sizes, 1);
+    made.keeps_local_bytes = keeps_at_least(stored) && sizes.local > 0;
     // With `copy_all` the operator relies on `segment_s` for every topic, so no upload waits.
     made.lag_ns = node.copy_all ? 0 : copy_lag_of(ages, ms_in_ns);
     made.lag_bytes = node.copy_all ? 0 : copy_lag_of(sizes, 1);

@@ -23,8 +23,8 @@ struct retention;
 inline constexpr std::string_view remote_enable_setting = "remote.storage.enable";
 inline constexpr std::string_view remote_copy_disable_setting = "remote.log.copy.disable";
 inline constexpr std::string_view remote_delete_setting = "remote.log.delete.on.disable";
-/// The leader of `__meta` stores this setting as `true` when a change ends the tiering of a topic,
-/// and removes it when tiering begins again. Clients neither see nor set it.
+/// The leader of `__meta` stores this setting when a change ends the tiering of a topic, and
+/// removes it when tiering begins again. Any value counts. Clients neither see nor set it.
 inline constexpr std::string_view remote_ended_setting = "lance.remote.ended";
 
 /// A node offers this feature in its reply to Hello if topics can be tiered.
@@ -52,9 +52,9 @@ struct remote_settings {
   /// The node's io.segment_bytes holds if it is smaller, and so does a quarter of a size limit.
   std::uint32_t segment_bytes = std::numeric_limits<std::uint32_t>::max();
   bool uploads = false;
-  bool frees_disk = false; ///< The topic is tiered, and remote.log.copy.disable is not set.
-  /// The topic was tiered and is not any more, so each log is to begin behind its remote part.
-  bool deletes_remote_part = false;
+  bool frees_disk = false;        ///< The topic is tiered, and remote.log.copy.disable is not set.
+  bool has_ended = false;         ///< The topic was tiered, and is not any more.
+  bool keeps_local_bytes = false; ///< `local_bytes` is a lower bound, and not an upper limit.
 
   /// Returns whether a closed segment has waited long enough for its upload. `age_ns` is the age of
   /// its last batch, and `bytes_behind` the size of all later segments.

@@ -7,6 +7,7 @@
 #include "wire/compaction_settings.hpp"
 #include "wire/control.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::wire {
 
@@ -125,7 +126,9 @@ std::string_view why_without_effect(std::string_view name, const topic_policy& p
     return why_not_for_tiering(name, policy.settings);
   const bool compacted = policy.compact.value_or(false);
   if (name == "segment.ms" || name == "segment.bytes") {
-    if (compacted || copy_all)
+    const bool paces_retention = name == "segment.bytes" && keeps_at_least(policy.settings) &&
+                                 policy.max_bytes != 0U && has_retention(policy.settings);
+    if (compacted || copy_all || paces_retention)
       return {};
     return is_tiered(policy.settings)
                ? why_not_for_tiering(name, policy.settings)

@@ -169,6 +169,19 @@ struct ack_symptoms {
   }
 };
 
+/// A copied partition whose retention waits for groups, and which the node cannot offload. Only the
+/// deletion of records from `local_start` on frees the node's disk.
+struct resident_partition {
+  topic_id topic{};
+  std::uint32_t partition = 0;
+  record_number local_start{};
+  static void layout(auto& self, auto& io) {
+    io("topic_id", self.topic);
+    io("partition", self.partition);
+    io("local_start", self.local_start);
+  }
+};
+
 struct disk_symptoms {
   std::uint64_t total_bytes = 0;
   std::uint64_t free_bytes = 0;
@@ -180,6 +193,7 @@ struct disk_symptoms {
   std::uint64_t largest_bytes = 0;
   std::uint32_t largest_partitions = 0; ///< The node has so many partitions of the topic.
   bool largest_is_tiered = false;
+  std::vector<resident_partition> resident{}; ///< Only in the report on one group.
   static void layout(auto& self, auto& io) {
     io("total_bytes", self.total_bytes);
     io("free_bytes", self.free_bytes);
@@ -190,6 +204,7 @@ struct disk_symptoms {
     io("largest_bytes", self.largest_bytes, {.sparse = true});
     io("largest_partitions", self.largest_partitions, {.sparse = true});
     io("largest_is_tiered", self.largest_is_tiered, {.sparse = true});
+    io("resident", self.resident, {.sparse = true});
   }
 };
 

@@ -15,6 +15,7 @@
 #include <mutex>
 #include <thread>
 
+#include "actors/compaction/compaction_client.hpp"
 #include "actors/compaction/compaction_pace.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/metrics.hpp"
@@ -23,31 +24,22 @@ namespace lance::actors {
 
 class compaction_thread {
  public:
-  /// A step may block. It gets the size for its read or write, and returns the actual size.
-  using step = std::function<std::uint64_t(std::size_t)>;
+  using step = compaction_client::step;
 
-  /// One shard uses the thread through a client, whose functions it calls on its own thread.
-  class client {
+  class client final : public compaction_client {
    public:
     /// Any thread calls `waker` when the client has got the turn, or when its step has ended.
     client(compaction_thread& thread, std::function<void()> waker)
         : thread_(thread), waker_(std::move(waker)) {}
-    /// Drops a step that has not begun, and blocks until a running one has ended.
-    ~client();
+    ~client() override;
     client(const client&) = delete;
     client& operator=(const client&) = delete;
 
-    /// Returns true if the client has the turn. Otherwise the client waits for it from now on.
-    [[nodiscard]] bool take_turn();
-    /// Gives up the turn, or the wait for it. No step may be under way.
-    void end_turn();
-    /// Runs one step during the client's turn. Behind an `urgent` step the thread does not pause
-    /// for producers.
-    void start(step work, bool urgent);
-    /// Returns true until the step has ended. Afterwards the caller sees all that the step did.
-    [[nodiscard]] bool busy() const;
-    /// Ends the pause in front of the client's step.
-    void skip_pause();
+    [[nodiscard]] bool take_turn() override;
+    void end_turn() override;
+    void start(step work, bool urgent) override;
+    [[nodiscard]] bool busy() const override;
+    void skip_pause() override;
 
    private:
     friend class compaction_thread;

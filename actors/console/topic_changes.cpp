@@ -9,6 +9,7 @@
 #include "wire/compaction_settings.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/known_settings.hpp"
+#include "wire/retention_rule.hpp"
 #include "wire/setting_effects.hpp"
 
 namespace lance::actors::console {
@@ -67,9 +68,12 @@ void describe_policy(change_plan& plan, const wire::topic_policy& policy) {
   if (const auto age = policy.max_age_secs)
     add("--max-age", client::show_seconds(*age),
         *age == 0 ? "no limit of age" : client::retention_text({.max_age_secs = age}));
+  auto rule = policy.settings;
+  std::erase_if(rule, [](const auto& each) { return each.name != wire::retention_rule_setting; });
   if (const auto bytes = policy.max_bytes)
     add("--max-bytes", std::to_string(*bytes),
-        *bytes == 0 ? "no limit of size" : client::retention_text({.max_bytes = bytes}));
+        *bytes == 0 ? "no limit of size"
+                    : client::retention_text({.max_bytes = bytes, .settings = rule}));
   if (policy.compact)
     add(*policy.compact ? "--compact" : "--no-compact", {},
         *policy.compact ? "compaction keeps the newest value of each key" : "no compaction");
@@ -97,14 +101,23 @@ void warn_of_retention(change_plan& plan, client::admin& server, wire::topic_inf
   auto& policy = topic.policy;
   const bool deleted_before = wire::has_retention(policy.settings);
   const auto groups_before = wire::kept_groups(policy.settings);
+  const bool ends_rule = wire::ends_at_least_rule(policy.settings, change);
+  const auto step_before =
+      wire::keeps_at_least(policy.settings) ? wire::own_segment_bytes(policy.settings) : 0;
   wire::merge(policy.settings, change.settings);
+  if (ends_rule) {
+    wire::set(policy.settings, wire::retention_rule_setting, wire::at_most_rule);
+    plan.warnings.emplace_back(
+        "The size becomes an upper limit, so a partition may keep less than it.");
+  }
   const bool limits = change.max_age_secs.value_or(0) != 0 || change.max_bytes.value_or(0) != 0;
   if (!wire::has_retention(policy.settings)) {
     if (limits)
       plan.warnings.emplace_back("The limit has no effect until cleanup.policy includes delete.");
     return;
   }
-  if (!limits && deleted_before &&
+  if (!limits && deleted_before && !ends_rule &&
+      wire::own_segment_bytes(policy.settings) >= step_before &&
       !wire::releases_group(groups_before, wire::kept_groups(policy.settings)))
     return;
   policy.max_age_secs = change.max_age_secs ? change.max_age_secs : policy.max_age_secs;
@@ -135,7 +148,8 @@ void warn_of_policy(change_plan& plan, const wire::topic_description& topic,
     plan.warnings.emplace_back(
         "Compaction deletes all values but the newest of each key for good.");
   if (wire::ends_tiering(before.settings, change.settings))
-    plan.warnings.emplace_back("The records that are only in the bucket are deleted for good.");
+    plan.warnings.emplace_back("The records that are only in the bucket and beyond the local "
+                               "retention are deleted for good.");
 }
 
 // `topic` is the policy before the change, and is empty for a new topic.

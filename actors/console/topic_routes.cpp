@@ -16,6 +16,7 @@
 #include "wire/client_report.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/known_settings.hpp"
+#include "wire/retention_rule.hpp"
 #include "wire/setting_effects.hpp"
 
 namespace lance::actors::console {
@@ -149,7 +150,12 @@ response get_topics(const request& asked) {
 
 json topic_settings_json(const wire::topic_policy& policy, const wire::node_settings& node) {
   auto rows = json::array();
-  for (const auto& each : wire::known_settings()) {
+  std::vector<wire::known_setting> shown{wire::known_settings().begin(),
+                                         wire::known_settings().end()};
+  shown.insert(
+      std::ranges::lower_bound(shown, wire::retention_rule_setting, {}, &wire::known_setting::name),
+      *wire::find_setting(wire::retention_rule_setting));
+  for (const auto& each : shown) {
     const auto value = wire::value_of(policy.settings, each.name);
     if ((each.internal && value.empty()) || each.name == wire::retention_ms_setting ||
         each.name == wire::retention_bytes_setting)

@@ -10,6 +10,7 @@
 #include "actors/messages/messages.hpp"
 #include "actors/messages/mirror_messages.hpp"
 #include "actors/messages/node_call_messages.hpp"
+#include "actors/messages/position_messages.hpp"
 #include "actors/messages/requests.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
@@ -118,6 +119,7 @@ caf::behavior group_actor::make_behavior() {
       },
       [this](const coordinator_tick&) { tick(); },
       [this](const capture_tables& wanted) { capture(wanted); },
+      [this](const find_group_positions& wanted) { find_positions(wanted); },
   };
 }
 
@@ -125,8 +127,10 @@ void group_actor::tick() {
   delayed_send(this, look_every, coordinator_tick{});
   look_at_topics();
   set_expiry();
-  for (const auto& one : logs_)
+  for (const auto& one : logs_) {
     one->log.tick(clock_.steady_ns());
+    one->core.start_reset_marks();
+  }
   look_at_early();
   look_at_lags();
   send_calls();
@@ -241,6 +245,7 @@ void group_actor::look(log_id log) {
   if (!changed)
     return;
   one.core.start_gaps();
+  one.core.start_reset_marks();
   runtime::log(log_level::info, "group_coordination_changed",
                {{"coordinator", one.log.leads()},
                 {"log", log.value},
@@ -257,9 +262,21 @@ void group_actor::capture(const capture_tables& wanted) {
   if (one == nullptr || !one->log.leads())
     return wanted.reply(std::nullopt);
   const auto& progress = one->log.progress();
-  cluster::captured_tables found{progress.current_term(), progress.position()};
+  cluster::remote::captured_tables found{progress.current_term(), progress.position()};
   if (found.position >= wanted.from)
     found.entries = one->log.table_entries();
+  wanted.reply(std::move(found));
+}
+
+void group_actor::find_positions(const find_group_positions& wanted) const {
+  group_positions found{logs_.size() >= wanted.group_logs};
+  for (const auto& one : logs_) {
+    found.is_complete = found.is_complete && one->log.has_caught_up();
+    for (const auto& [name, group] : one->core.table().groups())
+      if (const auto at = group.offsets.find(wanted.at);
+          at != group.offsets.end() && !at->second.is_negative())
+        found.groups.push_back({name, at->second, group.has_members()});
+  }
   wanted.reply(std::move(found));
 }
 

@@ -29,6 +29,7 @@
 namespace lance::actors {
 
 struct capture_tables;
+struct find_group_positions;
 
 struct group_actor_options {
   group_settings settings;
@@ -104,6 +105,7 @@ class group_actor final : public caf::event_based_actor,
   void read(read_reply& reply);
   void look(log_id log);
   void capture(const capture_tables& wanted);
+  void find_positions(const find_group_positions& wanted) const;
   void handle(const control_request& request);
   [[nodiscard]] bool needs_confirmation(const open_group_log& one, const control_request& request);
   void handle_without_logs(const control_request& request);

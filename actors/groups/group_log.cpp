@@ -5,8 +5,8 @@
 #include "actors/groups/consumer_protocol.hpp"
 #include "actors/groups/group_answers.hpp"
 #include "cluster/groups/group_sizes.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
-#include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 
@@ -108,6 +108,15 @@ bool group_log::has_extensions() const noexcept {
 
 std::vector<std::vector<std::byte>> group_log::snapshot() const {
   return table_.snapshot(runtime::level_of(settings_.formats) < 2);
+}
+
+void group_log::start_reset_marks() {
+  if (!journal_.leads() || table_.tracks_resets() || starts_reset_marks_ ||
+      runtime::level_of(settings_.formats) < runtime::recovery_level)
+    return;
+  starts_reset_marks_ = true;
+  journal_.append(bytes_of(cluster::resets_tracked{}),
+                  [this](const auto&) { starts_reset_marks_ = false; });
 }
 
 // -- coordinating ----------------------------------------------------------------------------

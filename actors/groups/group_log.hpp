@@ -109,6 +109,8 @@ class group_log final : public state_machine {
                      std::function<void()> then);
   /// Lets the table keep gaps, if this node leads and the format level allows it.
   void start_gaps();
+  /// Lets the table assign reset marks, on the same conditions.
+  void start_reset_marks();
   /// Writes the checks that belong to groups of this log.
   void note_checks(std::span<const cluster::group_gap_check> checks);
   /// Serves MirrorGroups. The caller has checked that all groups belong to this log.
@@ -298,8 +300,9 @@ class group_log final : public state_machine {
   std::set<std::string, std::less<>> committed_by_kafka_;
   cluster::expiry_policy policy_;
   cluster::group_expiry expiry_{table_};
-  std::size_t expiry_entries_ = 0; ///< The count has the marks and removals under way.
-  std::size_t gap_entries_ = 0;    ///< The count has the checks under way.
+  std::size_t expiry_entries_ = 0;  ///< The count has the marks and removals under way.
+  std::size_t gap_entries_ = 0;     ///< The count has the checks under way.
+  bool starts_reset_marks_ = false; ///< The entry is under way.
   mirror_gate gate_{topics_};
 };
 

@@ -9,6 +9,7 @@
 #include "runtime/clock.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::actors {
 
@@ -117,9 +118,11 @@ std::vector<wire::suggested_command> keep_commands(const std::string& topic,
 wire::warning forecast_warning(const watched_group& group, const retention_use& use,
                                std::uint64_t left_s) {
   const auto& name = group.view.group.name;
-  const auto limit = use.by_age >= use.by_size
-                         ? "for " + client::spell_seconds(use.policy->max_age_secs.value_or(0))
-                         : "up to " + client::show_bytes(use.policy->max_bytes.value_or(0));
+  const auto limit =
+      use.by_age >= use.by_size
+          ? "for " + client::spell_seconds(use.policy->max_age_secs.value_or(0))
+          : (wire::keeps_at_least(use.policy->settings) ? "of at least " : "up to ") +
+                client::show_bytes(use.policy->max_bytes.value_or(0));
   return {.kind = "group_near_retention",
           .subject = name,
           .cause = "At the present pace, retention deletes unread records of " + use.at->topic +

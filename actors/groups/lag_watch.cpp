@@ -1,7 +1,6 @@
 #include "actors/groups/lag_watch.hpp"
 
 #include <algorithm>
-#include <ctime>
 #include <iterator>
 #include <set>
 #include <utility>
@@ -9,6 +8,7 @@
 #include "actors/groups/lag_gaps.hpp"
 #include "actors/groups/lag_tally.hpp"
 #include "actors/net/own_node.hpp"
+#include "runtime/thread_cpu.hpp"
 
 namespace lance::actors {
 
@@ -24,13 +24,6 @@ constexpr std::uint64_t rest_after_gap_ns = s_in_ns / 2;
 constexpr std::chrono::milliseconds patience{2000};
 /// Pages with more details than this take monitoring systems too long.
 constexpr std::uint64_t detail_bytes_max = 64 * MiB;
-
-std::uint64_t lag_thread_cpu_ns() noexcept {
-  timespec used{};
-  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-  return static_cast<std::uint64_t>(used.tv_sec) * s_in_ns +
-         static_cast<std::uint64_t>(used.tv_nsec);
-}
 
 std::vector<wire::group_partition_info> partitions_in(const lag_slice& slice) {
   std::set<log_id> logs;
@@ -72,11 +65,11 @@ void lag_watch::look(lag_slice slice) {
 void lag_watch::run() {
   bool hurried = false;
   while (await_slice()) {
-    const auto cpu_before_ns = lag_thread_cpu_ns();
+    const auto cpu_before_ns = runtime::thread_cpu_ns();
     const auto took_ns = look_at_all();
     // Waiting for a slow node is no work, and must not make looks rare during an incident. The
     // factor leaves room for the work of the lanes that answer this thread.
-    const auto busy_ns = std::min(took_ns, 8 * (lag_thread_cpu_ns() - cpu_before_ns));
+    const auto busy_ns = std::min(took_ns, 8 * (runtime::thread_cpu_ns() - cpu_before_ns));
     if (after_look_)
       after_look_();
     hurried = std::exchange(found_deletion_, false) && !hurried;

@@ -10,24 +10,29 @@
 #include "actors/shard/retention_holds.hpp"
 #include "client/net/connector.hpp"
 #include "client/net/wakeup.hpp"
+#include "runtime/formats_in_use.hpp"
 
 namespace lance::actors {
 
 class hold_watch {
  public:
-  /// `holds` outlives the watch.
-  hold_watch(client::dialer own_node, retention_holds& holds);
+  /// `holds` and `formats` outlive the watch.
+  hold_watch(client::dialer own_node, retention_holds& holds,
+             const runtime::formats_in_use& formats);
   /// Stops in the middle of a request, if need be.
   ~hold_watch();
   hold_watch(const hold_watch&) = delete;
   hold_watch& operator=(const hold_watch&) = delete;
 
  private:
+  class undecided_rewinds;
+
   void run(const std::stop_token& stop);
-  void ask(const retention_holds::questions& open);
+  void ask(const retention_holds::questions& open, undecided_rewinds& rewinds);
 
   const client::dialer own_node_;
   retention_holds& holds_;
+  const runtime::formats_in_use& formats_;
   std::atomic<bool> stopped_{false};
   client::wakeup stopping_;
   std::jthread thread_; ///< The thread uses all other members, so it is the last one.

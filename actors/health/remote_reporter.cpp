@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/records/units.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/shell_word.hpp"
 
 namespace lance::actors {
 
@@ -25,6 +27,32 @@ std::uint64_t hindered_ms(const wire::remote_report& report) noexcept {
   return std::max({failure && failure->lasts_ms ? *failure->lasts_ms + failure->age_ms : 0,
                    report.oldest_waiting ? report.oldest_waiting->age_ms : 0,
                    report.standing != wire::remote_standing::owner ? report.standing_ms : 0});
+}
+
+// `ends` has the end of the blocking records for each partition.
+wire::warning warning_of_front(const std::string& topic, bool is_compacted,
+                               const std::map<std::uint32_t, record_number>& ends) {
+  constexpr std::size_t commands_max = 4;
+  const auto oldest = "The oldest records of " + client::show_count(ends.size(), "partition");
+  wire::warning made{.subject = topic, .topics = {topic}};
+  made.kind = is_compacted ? "offload_waits" : "compaction_waits";
+  made.cause = oldest + (is_compacted ? " were compacted, and cannot move to the bucket. No later "
+                                        "segment leaves the disk before them."
+                                      : " are only in the bucket, and cannot be compacted. No "
+                                        "later record is compacted before they are deleted.");
+  made.remedy = "The wait ends when retention or you delete these records. They may be the newest "
+                "values of their keys: to keep them, copy the topic into a new one instead.";
+  if (!is_compacted) // As in Kafka, DeleteRecords is refused for cleanup.policy=compact.
+    made.commands.push_back(
+        {"Allow deletions until you are done; the topic's retention then applies too",
+         runtime::lnc_command("topic set", topic, "--setting cleanup.policy=compact,delete")});
+  for (const auto& [partition, end] : ends)
+    if (made.commands.size() < commands_max)
+      made.commands.push_back({"Only if they are no longer needed, delete them for good",
+                               runtime::lnc_command("topic delete-records", topic,
+                                                    "--partition " + std::to_string(partition) +
+                                                        " --before " + std::to_string(end.value))});
+  return made;
 }
 
 } // namespace
@@ -104,6 +132,18 @@ std::optional<wire::remote_report> remote_reporter::symptoms(const report_call& 
   if (made.standing == wire::remote_standing::no_bucket && !made.has_tiered_topics)
     return std::nullopt;
   return made;
+}
+
+void remote_reporter::add_warnings(const report_call& call, std::vector<wire::warning>& to) {
+  std::map<std::pair<std::string, bool>, std::map<std::uint32_t, record_number>> topics;
+  for (const auto& each : board_.blocking_fronts()) {
+    wire::remote_segment named{.log = each.log};
+    add_name(named, call.visible);
+    if (!named.topic.empty())
+      topics[{named.topic, each.is_compacted}][named.partition] = each.end;
+  }
+  for (const auto& [key, ends] : topics)
+    to.push_back(warning_of_front(key.first, key.second, ends));
 }
 
 result<std::string> remote_reporter::report_partitions(std::string_view topic) const {

@@ -16,6 +16,7 @@
 #include "actors/messages/partition_facts.hpp"
 #include "actors/messages/remote_board.hpp"
 #include "runtime/metrics.hpp"
+#include "wire/symptoms.hpp"
 
 namespace lance::actors {
 
@@ -34,6 +35,8 @@ class remote_reporter {
   /// Returns the part of the report `symptoms`, or nothing if the cluster does not use a bucket.
   /// The call may block briefly for the name of a topic.
   [[nodiscard]] std::optional<wire::remote_report> symptoms(const report_call& call);
+  /// Adds a warning for each topic that has a blocking_front on this node.
+  void add_warnings(const report_call& call, std::vector<wire::warning>& to);
   /// With a topic as the query, the call blocks while the node lists its partitions.
   [[nodiscard]] result<std::string> report(const report_call& call);
 

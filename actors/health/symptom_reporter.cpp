@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/net/own_node.hpp"
+#include "actors/shard/retention_holds.hpp"
 #include "runtime/memory_shares.hpp"
 #include "wire/remote_settings.hpp"
 
@@ -133,10 +134,11 @@ void add_group_warnings(wire::node_symptoms& to, const lag_book::groups& groups,
 symptom_reporter::symptom_reporter(client::dialer own_node, const lag_book& lags,
                                    const runtime::metrics_registry& metrics,
                                    std::string certificate_file, const share_board& shares,
-                                   remote_reporter& remote, replica_source replicas)
+                                   remote_reporter& remote, const retention_holds& holds,
+                                   replica_source replicas)
     : own_node_(std::move(own_node)), lags_(lags), metrics_(metrics),
       certificate_file_(std::move(certificate_file)), shares_(shares), remote_(remote),
-      ask_replicas_(std::move(replicas)) {}
+      holds_(holds), ask_replicas_(std::move(replicas)) {}
 
 void symptom_reporter::sample() {
   const std::lock_guard lock{mutex_};
@@ -173,6 +175,8 @@ result<std::string> symptom_reporter::report(const report_call& call) {
       static_cast<std::uint64_t>(metrics_.value(runtime::gauge::disk_free_bytes));
   if (found.disk.low_for_ms && !query->all_groups && query->group.empty())
     add_largest_topic(found.disk, call.visible);
+  if (found.disk.low_for_ms && !query->group.empty() && call.visible.has_all_topics())
+    found.disk.resident = holds_.resident_partitions();
   if (const auto left = metrics_.value(runtime::gauge::tls_certificate_expiry); left != 0)
     found.certificate = {call.visible.has_all_topics() ? certificate_file_ : "", left < 0,
                          static_cast<std::uint64_t>(std::abs(left))};

@@ -19,6 +19,8 @@
 
 namespace lance::actors {
 
+class retention_holds;
+
 class symptom_reporter {
  public:
   /// The function asks for the replicas of the node. The future is not valid while the node starts.
@@ -27,11 +29,11 @@ class symptom_reporter {
   /// A source appends the node's warnings of one subject. It runs on several threads at once.
   using warning_source = std::function<void(const report_call&, std::vector<wire::warning>&)>;
 
-  /// `lags`, `metrics`, `shares` and `remote` outlive the reporter. `certificate_file` is the
-  /// setting tls.cert.
+  /// All references outlive the reporter. `certificate_file` is the setting tls.cert.
   symptom_reporter(client::dialer own_node, const lag_book& lags,
                    const runtime::metrics_registry& metrics, std::string certificate_file,
-                   const share_board& shares, remote_reporter& remote, replica_source replicas);
+                   const share_board& shares, remote_reporter& remote, const retention_holds& holds,
+                   replica_source replicas);
 
   /// All sources must be added before the first report.
   void add_source(warning_source source) { sources_.push_back(std::move(source)); }
@@ -56,6 +58,7 @@ class symptom_reporter {
   const std::string certificate_file_;
   const share_board& shares_;
   remote_reporter& remote_;
+  const retention_holds& holds_;
   const replica_source ask_replicas_;
   std::vector<warning_source> sources_;
   std::mutex topics_mutex_; ///< The mutex guards the next four members.

@@ -7,6 +7,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/topic_commands.hpp"
 #include "runtime/released_formats.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::actors::kafka {
 
@@ -181,6 +182,13 @@ std::vector<setting> settings_of_node(request_context& node) {
                                   chosen.group_retention_s(), chosen.node.remote.has_bucket});
 }
 
+setting shown_retention_rule(const wire::topic_settings& all) {
+  return {wire::retention_rule_setting,
+          std::string{wire::keeps_at_least(all) ? wire::at_least_rule : wire::at_most_rule},
+          wire::setting_type::text,
+          wire::names_retention_rule(all) ? setting_source::topic : setting_source::default_value};
+}
+
 using described_resource = describe_configs_request::describe_configs_resource;
 using described_result = describe_configs_response::describe_configs_result;
 
@@ -190,7 +198,10 @@ task<topic_outcome<std::vector<setting>>> settings_of_resource(request_context& 
     const auto known = co_await find_topic(node, resource.resource_name);
     if (!known)
       co_return tl::unexpected{known.error()};
-    co_return shown_settings(node, known->policy);
+    auto shown = shown_settings(node, known->policy);
+    if (const auto& keys = resource.configuration_keys; keys && !keys->empty())
+      shown.push_back(shown_retention_rule(known->policy.settings));
+    co_return shown;
   }
   if (resource.resource_type != broker_resource_type)
     co_return tl::unexpected{

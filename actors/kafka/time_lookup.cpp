@@ -1,8 +1,10 @@
 #include "actors/kafka/time_lookup.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "runtime/formats.hpp"
 #include "runtime/released_formats.hpp"
 #include "storage/format/batch_header.hpp"
 #include "wire/batch_commands.hpp"
@@ -48,6 +50,8 @@ class record_search {
       found_ = {error_code::corrupt_message};
       return 0;
     }
+    if (head.base_offset < first_kept_)
+      cut_batch_end_ = head.base_offset + head.last_offset_delta + 1;
     wire::kafka::record_reader reader{head, *records};
     for (auto record = reader.next(); record && !is_over(); record = reader.next())
       note(record->offset, record->timestamp);
@@ -58,9 +62,17 @@ class record_search {
     return found_.error != error_code::none || (!greatest_ && found_.offset >= 0);
   }
   [[nodiscard]] const timed_record& found() const noexcept { return found_; }
+  /// Returns the end of a partly deleted batch, if a deleted record is newer than all found ones.
+  [[nodiscard]] std::optional<std::uint64_t> end_of_misleading_batch() const noexcept {
+    if (is_over() || deleted_time_ <= found_.time)
+      return std::nullopt;
+    return static_cast<std::uint64_t>(cut_batch_end_);
+  }
 
  private:
   void note(std::int64_t offset, std::int64_t time) noexcept {
+    if (offset < first_kept_)
+      deleted_time_ = std::max(deleted_time_, time);
     if (time < bound_ || offset < first_kept_ || time == found_.time)
       return;
     found_ = {error_code::none, offset, time};
@@ -71,6 +83,8 @@ class record_search {
   const std::int64_t first_kept_;
   const bool greatest_;
   timed_record found_;
+  std::int64_t deleted_time_ = -1;
+  std::int64_t cut_batch_end_ = 0;
   wire::kafka::expander expander_;
 };
 
@@ -129,7 +143,22 @@ task<timed_record> complete_lookup(request_context& host, time_question question
   const bool greatest = question.timestamp == of_newest_record;
   record_search search{greatest ? 0 : question.timestamp, batch.first_record, greatest};
   const auto end = greatest ? batch.range_end() : byte_offset{~std::uint64_t{0}};
-  co_return co_await search_batches(host, question.log, batch.offset, end, search);
+  const auto found = co_await search_batches(host, question.log, batch.offset, end, search);
+  // The index has one time for a whole batch. If DeleteRecords has removed the record with that
+  // time, the newest remaining record may be in any later batch.
+  const auto from = search.end_of_misleading_batch();
+  if (!greatest || !from || found.error != error_code::none ||
+      runtime::level_of(host.chosen().formats) < runtime::newest_record_from_level)
+    co_return found;
+  auto lookup = lookup_for(question, host.has_transactions());
+  lookup.value = *from;
+  const auto request = wire::encode(lookup);
+  const auto reply =
+      co_await host.ask(wire::command::offset_lookup, {request.begin(), request.end()});
+  const auto later = reply ? wire::decode_offset_reply(*reply) : fail(reply.error().code);
+  if (!later)
+    co_return timed_record{wire::kafka::code_of(later.error().code)};
+  co_return co_await search_batches(host, question.log, later->offset, later->range_end(), search);
 }
 
 } // namespace

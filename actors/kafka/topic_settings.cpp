@@ -8,6 +8,7 @@
 #include "runtime/released_formats.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::actors::kafka {
 
@@ -117,8 +118,9 @@ bool is_retention(std::string_view name) noexcept {
 void settings_change::remove_all() {
   remove(wire::retention_ms_setting);
   remove(wire::retention_bytes_setting);
+  // The client has not seen LANCE's own settings.
   for (const auto& each : current_)
-    if (each.name != wire::keep_for_setting) // The client has never seen this setting.
+    if (each.name != wire::keep_for_setting && each.name != wire::retention_rule_setting)
       remove(each.name);
 }
 

@@ -12,24 +12,24 @@
 
 namespace lance::actors {
 
-/// The metadata actor or the actor of groups carries out cluster::keeper_host::capture().
+/// The metadata actor or the actor of groups carries out cluster::manager_host::capture().
 struct capture_tables {
   log_id log;
   byte_offset from;
-  std::function<void(std::optional<cluster::captured_tables>)> reply;
+  std::function<void(std::optional<cluster::remote::captured_tables>)> reply;
 };
 
-/// The metadata actor carries out cluster::keeper_host::commit().
+/// The metadata actor carries out cluster::manager_host::commit().
 struct commit_bucket_entries {
   term in_term;
-  cluster::encoded_entries entries;
+  cluster::remote::encoded_entries entries;
   std::function<void(bool committed)> reply;
 };
 
 /// The metadata actor answers a client's ChangeBucket with the outcome.
 struct bucket_change_ended {
   reply_address to;
-  cluster::bucket_change_outcome outcome;
+  cluster::remote::bucket_change_outcome outcome;
 };
 
 } // namespace lance::actors

@@ -22,7 +22,9 @@ struct group_policy {
   std::shared_ptr<move_throttle> throttle{}; ///< The pointer is null for internal logs.
   /// The topic's settings subject repairs and added replicas to the throttle too, not only moves.
   bool listed_as_throttled = false;
-  bool from_bucket = false; ///< See cluster::replica_identity.
+  bool from_bucket = false; ///< See cluster::replica_identity, also for the next two.
+  byte_offset reached_offset{};
+  record_number reached_record{};
 };
 
 /// Returns whether other nodes have, or had, replicas of an internal log.

@@ -139,6 +139,11 @@ wire::remote_report remote_board::report(std::uint64_t now_ns) const {
     made.remote_bytes += shard.remote_bytes;
     made.backlog_segments += shard.backlog_segments;
     made.backlog_bytes += shard.backlog_bytes;
+    made.missing_objects += shard.missing_objects;
+    made.unlisted_replicas += shard.unlisted_replicas;
+    if (const auto listed_ns = shard.oldest_listing_ns)
+      made.listing_age_ms =
+          std::max(made.listing_age_ms.value_or(0), board_age_ms(*listed_ns, now_ns));
     if (const auto& waits = shard.oldest_waiting;
         waits && (oldest == nullptr || waits->since_ns < oldest->since_ns))
       oldest = &*waits;
@@ -150,6 +155,28 @@ wire::remote_report remote_board::report(std::uint64_t now_ns) const {
   for (const auto& [log, at_ns] : states_ns_)
     made.state_age_ms = std::max(made.state_age_ms.value_or(0), board_age_ms(at_ns, now_ns));
   return made;
+}
+
+std::vector<blocking_front> remote_board::blocking_fronts() const {
+  const std::lock_guard lock{guard_};
+  std::vector<blocking_front> all;
+  for (const auto& [number, shard] : shards_)
+    all.insert(all.end(), shard.blocking.begin(), shard.blocking.end());
+  return all;
+}
+
+// A node with a wrong endpoint or prefix gets responses, but not this cluster's objects.
+bucket_access remote_board::access(std::uint64_t now_ns) const {
+  using wire::remote_standing;
+  const std::lock_guard lock{guard_};
+  if (fixed_.standing == remote_standing::no_bucket)
+    return {};
+  if (fixed_.standing == remote_standing::missing || fixed_.standing == remote_standing::foreign)
+    return {false, now_ns - std::min(now_ns, standing_ns_)};
+  const auto gets = failures_.find(remote_request::get);
+  if (gets != failures_.end() && gets->second.outcome != remote_outcome::ok)
+    return {false, gets->second.last_ns - std::min(gets->second.last_ns, gets->second.first_ns)};
+  return {answered_ns_.has_value()};
 }
 
 remote_board::totals remote_board::counted() const {

@@ -47,17 +47,35 @@ struct noted_segment {
   std::uint64_t since_ns = 0;
 };
 
+/// A log begins either with compacted files or with remote segments. Those from an earlier setting
+/// keep the topic's present setting from working, until they are deleted.
+struct blocking_front {
+  log_id log{};
+  record_number end{};
+  bool is_compacted = false;
+};
+
 struct remote_shard_figures {
   // The first members cover the logs that the shard leads.
   std::uint64_t remote_bytes = 0;
   std::uint64_t backlog_segments = 0; ///< A segment that waits for its copy lag does not count.
   std::uint64_t backlog_bytes = 0;
   std::optional<noted_segment> oldest_waiting{}; ///< The segment has been due since `since_ns`.
-  /// The list has rows whose objects are missing or corrupted, at most `unreadable_max`. A row
-  /// leaves the list when a load succeeds, or when the start of its log passes it.
+  // The remaining members cover all replicas of the shard.
+  /// Records whose objects an audit or a read has found missing or corrupted, at most
+  /// `unreadable_max` ranges. A range stays until its objects are back, or its records are deleted.
   std::vector<noted_segment> unreadable{};
+  std::uint64_t missing_objects = 0;
+  std::uint64_t unlisted_replicas = 0;
+  std::optional<std::uint64_t> oldest_listing_ns{};
+  std::vector<blocking_front> blocking{}; ///< Of leaders and followers.
 
   static constexpr std::size_t unreadable_max = 64;
+};
+
+struct bucket_access {
+  std::optional<bool> reads{};  ///< See wire::node_condition::reads_bucket.
+  std::uint64_t failing_ns = 0; ///< Time in which no read has succeeded.
 };
 
 class remote_board {
@@ -83,6 +101,9 @@ class remote_board {
 
   /// The report has no names of topics, and no forecast for the disk.
   [[nodiscard]] wire::remote_report report(std::uint64_t now_ns) const;
+
+  [[nodiscard]] std::vector<blocking_front> blocking_fronts() const;
+  [[nodiscard]] bucket_access access(std::uint64_t now_ns) const;
 
   struct totals {
     std::array<std::array<std::uint64_t, 3>, 5> requests{}; ///< The indexes are request, outcome.

@@ -127,7 +127,7 @@ result<applied_entry> apply_mirror(journal_contents& to, byte_view entry) {
 }
 
 result<applied_entry> apply_bucket(journal_contents& to, byte_view entry) {
-  const auto decoded = cluster::decode_bucket_entry(entry);
+  const auto decoded = cluster::remote::decode_bucket_entry(entry);
   if (!decoded)
     return tl::unexpected{decoded.error()};
   applied_entry done;
@@ -146,7 +146,7 @@ void pass_summary(journal_contents& to, bool begins) {
     to.rights = cluster::security{};
     to.tees = cluster::tees{};
     to.mirrors = cluster::mirrors{};
-    to.bucket = cluster::bucket_table{};
+    to.bucket = cluster::remote::bucket_table{};
   }
   to.whole = !begins && to.summing;
   to.summing = begins;

@@ -38,7 +38,7 @@ struct journal_contents {
   cluster::security rights{}; ///< beside those in the node's own files
   cluster::tees tees{};
   cluster::mirrors mirrors{};
-  cluster::bucket_table bucket{};
+  cluster::remote::bucket_table bucket{};
   /// No entry is missing before those that were applied. After a compaction some are, until a
   /// snapshot was applied as a whole. On a running node the internal_log keeps track of this.
   bool whole = true;

@@ -13,15 +13,19 @@
 #include "actors/metadata/metadata_mirrors.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/topic_retention.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/security/acl_flaws.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
+#include "runtime/uuid.hpp"
 #include "storage/segments/retention_grace.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/fetch_partitions.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::actors {
 
@@ -140,26 +144,16 @@ void metadata_actor::on_exit() {
   journal_.abandon();
 }
 
-storage::log_policy metadata_actor::policy_of(const cluster::topic& row,
-                                              partition_log which) const {
+// The journal has no retention: snapshots replace its old entries.
+storage::log_policy metadata_actor::journal_policy() const {
   storage::log_policy policy;
-  policy.log = which.log;
-  policy.directory = directory_.log_directory(row.name, which.partition);
-  policy.first_offset = row.begin_of(which.partition).offset;
-  policy.first_record = row.begin_of(which.partition).record;
-  policy.level = row.policy.level;
+  policy.log = meta_log;
+  policy.directory = directory_.log_directory(meta_name, 0);
+  policy.level = durability::fsync;
   policy.direct = options_.direct;
   policy.linger_ns = options_.linger_ns;
-  if (policy.log == meta_log) { // summed up instead (end_sum())
-    policy.allocate_bytes = journal_allocate_bytes;
-    policy.read_whole = true;
-    return policy;
-  }
-  policy.retention = retention_of(row);
-  policy.compaction = wire::compaction_settings_of(row.policy.settings);
-  if (may_use_bucket())
-    policy.remote = wire::remote_settings_of(
-        row.policy.settings, row.policy.limits.value_or(options_.retention), options_.remote);
+  policy.allocate_bytes = journal_allocate_bytes;
+  policy.read_whole = true;
   return policy;
 }
 
@@ -168,8 +162,19 @@ bool metadata_actor::may_use_bucket() const {
 }
 
 storage::retention_policy metadata_actor::retention_of(const cluster::topic& row) const {
-  const auto limits = cluster::limits_of(row.policy, options_.retention);
-  return storage::retention_of(limits.max_age_secs, limits.max_bytes);
+  return cluster::log_retention_of(row.policy, options_.retention, follows_source(row.name));
+}
+
+bool metadata_actor::follows_source(std::string_view topic) const {
+  const auto* mirror = contents_.mirrors.find_topic(topic);
+  return mirror != nullptr && !mirror->deleted && !mirror->is_forked();
+}
+
+std::string_view metadata_actor::default_retention_rule() const {
+  const auto founded = lance::uuid_of(cluster_uuid());
+  const bool is_new =
+      founded && runtime::level_of_directory(version_of(*founded)) >= runtime::retention_rule_level;
+  return options_.retention_rule.empty() && is_new ? wire::at_least_rule : options_.retention_rule;
 }
 
 void metadata_actor::tell_name(topic_id id, const std::string& name) {
@@ -351,7 +356,12 @@ void metadata_actor::handle(control_request& request) {
       return bad(errc::invalid_request, "Invalid set retention payload");
     wire::topic_policy members;
     members.max_age_secs = asked->limits.max_age_secs;
-    members.max_bytes = asked->limits.max_bytes;
+    // The request always has both limits. A client that changes only the age repeats the size,
+    // which must not turn a lower bound into an upper limit.
+    const auto* found = contents_.topics.find(asked->topic);
+    if (found == nullptr || !wire::keeps_at_least(found->policy.settings) ||
+        found->policy.limits.value_or(wire::retention{}).max_bytes != asked->limits.max_bytes)
+      members.max_bytes = asked->limits.max_bytes;
     return set_policy(request, asked->topic, {.policy = members},
                       [this, to, set = *asked](const cluster::topic&) {
                         reply_json(to, wire::encode_retention_set(set));
@@ -568,7 +578,8 @@ cluster::topic_facts metadata_actor::topic_facts() const {
           directory_.formats().level(),
           cluster_->room(),
           options_.remote.has_bucket,
-          options_.retention};
+          options_.retention,
+          default_retention_rule()};
 }
 
 void metadata_actor::refuse_topic(const reply_address& to,

@@ -36,9 +36,12 @@
 #include "wire/access_commands.hpp"
 #include "wire/remote_settings.hpp"
 
+namespace lance::actors::remote {
+class service;
+}
+
 namespace lance::actors {
 
-class remote_service;
 class tables_observer;
 
 struct member_options {
@@ -85,6 +88,7 @@ struct metadata_options {
   std::function<std::optional<wire::stall_cause>()> stall = [] { return std::nullopt; };
   /// Returns whether the threads of this node wait for a CPU during that stall.
   std::function<bool()> lacks_cpu = [] { return false; };
+  std::function<std::optional<bool>()> reads_bucket = [] { return std::nullopt; };
   /// Returns the transaction of this node for which readers wait. Any thread may call it.
   std::function<std::optional<wire::held_transaction>()> held_transaction = [] {
     return std::nullopt;
@@ -99,8 +103,9 @@ struct metadata_options {
   std::function<std::uint64_t()> flush_ns = [] { return std::uint64_t{0}; }; ///< shown by Hello
   wire::retention retention; ///< of topics without limits of their own
   std::uint64_t retention_grace_s = 60;
+  std::string_view retention_rule; ///< Configured default; empty if the cluster's age decides.
   wire::remote_node remote{};
-  remote_service* bucket = nullptr; ///< The service outlives the actor; null without [remote].
+  remote::service* bucket = nullptr; ///< The service outlives the actor; null without [remote].
   /// Which topics a caller may know of, and who may come in; null: everybody, to all. Learns what
   /// the journal says about it.
   access_source* access = nullptr;
@@ -266,10 +271,13 @@ class metadata_actor final : public caf::event_based_actor, private journal_host
   void reply(const reply_address& to, wire::command code, byte_view payload);
   void reply_json(const reply_address& to, const std::string& json);
   void refuse(const reply_address& to, errc code, const std::string& sentence);
-  [[nodiscard]] storage::log_policy policy_of(const cluster::topic& row, partition_log which) const;
+  [[nodiscard]] storage::log_policy journal_policy() const;
   /// Returns whether this node has a bucket, and may write the formats of tiered storage.
   [[nodiscard]] bool may_use_bucket() const;
   [[nodiscard]] storage::retention_policy retention_of(const cluster::topic& row) const;
+  /// Returns whether the topic is a mirror that has not been taken over.
+  [[nodiscard]] bool follows_source(std::string_view topic) const;
+  [[nodiscard]] std::string_view default_retention_rule() const;
   [[nodiscard]] std::size_t shard_of(log_id log) const noexcept {
     return log.value % routes_.storage.size();
   }

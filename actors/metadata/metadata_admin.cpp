@@ -109,7 +109,7 @@ bool metadata_actor::admin_part::handle(const control_request& request) {
 
 void metadata_actor::admin_part::take(const wire::logs_report& report) {
   leader_.take(report);
-  actor_.bucket_->take(report.starts);
+  actor_.bucket_->take(report.node, report.starts);
   answer_changes();
 }
 

@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/remote/remote_service.hpp"
+#include "actors/remote/service.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
 
@@ -11,7 +12,7 @@ namespace lance::actors {
 
 namespace {
 
-static_assert(cluster::meta_state_log == meta_log);
+static_assert(cluster::remote::meta_state_log == meta_log);
 
 /// So many entries of starts are committed together, and changes of topics come in between.
 constexpr std::size_t start_entries_at_once = 256;
@@ -32,12 +33,12 @@ void metadata_actor::bucket_part::publish() {
   published_ = now;
   published_level_ = level;
   if (auto* service = actor_.options_.bucket)
-    service->set_facts(now, level);
+    service->set_state(now, level);
   hold_for_copy();
   write_starts();
 }
 
-std::optional<cluster::bucket_facts> metadata_actor::bucket_part::facts() {
+std::optional<cluster::remote::bucket_state> metadata_actor::bucket_part::facts() {
   const auto& journal = actor_.journal_;
   if (!journal.progress().complete() || !has_level())
     return std::nullopt;
@@ -48,10 +49,13 @@ std::optional<cluster::bucket_facts> metadata_actor::bucket_part::facts() {
   const auto& ownership = actor_.contents_.bucket.ownership();
   if (ownership.store != noted_store_)
     follow_store();
-  return cluster::bucket_facts{cluster_, ownership, note_ && note_->is_copy(),
-                               journal.leads() ? std::optional{journal.progress().current_term()}
-                                               : std::nullopt,
-                               actor_.group_logs()};
+  return cluster::remote::bucket_state{
+      cluster_,
+      ownership,
+      note_ && note_->is_copy(),
+      journal.leads() ? std::optional{journal.progress().current_term()} : std::nullopt,
+      actor_.group_logs(),
+      actor_.directory_.formats().level() >= runtime::recovery_level};
 }
 
 void metadata_actor::bucket_part::follow_store() {
@@ -73,33 +77,31 @@ void metadata_actor::bucket_part::tick() {
     follow_store();
   publish();
   hold_for_copy();
+  date_losses();
 }
 
 // The cluster of a copy may get nodes that are no copies, and these must not write either.
 void metadata_actor::bucket_part::hold_for_copy() {
   if (!published_ || !published_->is_copy || !published_->leads ||
-      published_->ownership.hold != cluster::bucket_hold::none || std::exchange(writes_hold_, true))
+      published_->ownership.hold != cluster::remote::bucket_hold::none ||
+      std::exchange(writes_hold_, true))
     return;
   const auto& tables = actor_.contents_;
-  const cluster::bucket_entry held =
-      cluster::with_hold(published_->ownership, cluster::bucket_hold::copied,
-                         cluster::next_ids_of(tables.topics, tables.places));
-  actor_.journal_.append(cluster::encode(held),
+  const cluster::remote::bucket_entry held =
+      cluster::remote::with_hold(published_->ownership, cluster::remote::bucket_hold::copied,
+                                 cluster::remote::next_ids_of(tables.topics, tables.places));
+  actor_.journal_.append(encode(held),
                          [this](const journal_writer::outcome&) { writes_hold_ = false; });
 }
 
 // -- starts ----------------------------------------------------------------------------------
 
-void metadata_actor::bucket_part::take(std::span<const wire::start_report> starts) {
+void metadata_actor::bucket_part::take(node_id from, std::span<const wire::start_report> starts) {
   if (!has_level())
     return;
-  for (const auto& each : starts) {
-    if (actor_.contents_.places.find(each.log) == nullptr)
-      continue;
-    auto& known = starts_[each.log];
-    known = {each.log, std::max(known.start, each.start),
-             std::max(known.first_record, each.first_record)};
-  }
+  for (const auto& each : starts)
+    if (actor_.contents_.places.find(each.log) != nullptr)
+      starts_.add(from, each);
   write_starts();
 }
 
@@ -112,12 +114,17 @@ void metadata_actor::bucket_part::write_starts() {
 // A start that is not saved is lost here, because its leader repeats the report each minute.
 void metadata_actor::bucket_part::plan_starts() {
   const auto& tables = actor_.contents_;
-  cluster::encoded_entries entries;
+  cluster::remote::encoded_entries entries;
   while (!starts_.empty() && entries.size() < start_entries_at_once) {
-    const auto report = starts_.extract(starts_.begin()).mapped();
-    std::ranges::move(cluster::plan_reported_start(tables.bucket, tables.places, report.log,
-                                                   report.start, report.first_record),
+    const auto report = starts_.take(tables.places);
+    std::ranges::move(cluster::remote::plan_reported_start(tables.bucket, tables.places, report.log,
+                                                           report.start, report.first_record),
                       std::back_inserter(entries));
+    if (actor_.directory_.formats().level() >= runtime::recovery_level)
+      std::ranges::move(cluster::remote::plan_reported_upload(
+                            tables.bucket, tables.places,
+                            {report.log, report.uploaded.batch, report.uploaded.record}),
+                        std::back_inserter(entries));
   }
   for (auto& each : entries)
     actor_.turns_.write(actor_.journal_, std::move(each), [](const journal_writer::outcome&) {});
@@ -131,12 +138,12 @@ void metadata_actor::bucket_part::capture(const capture_tables& wanted) const {
   const auto& progress = actor_.journal_.progress();
   if (!actor_.journal_.leads() || !progress.leads())
     return wanted.reply(std::nullopt);
-  cluster::captured_tables found{progress.current_term(), progress.position()};
+  cluster::remote::captured_tables found{progress.current_term(), progress.position()};
   if (found.position >= wanted.from) {
     const auto& tables = actor_.contents_;
     found.entries = table_entries_of(tables);
-    found.view = std::make_shared<const cluster::bucket_view>(
-        cluster::view_of(tables.topics, tables.places, tables.bucket, actor_.options_.remote));
+    found.view = std::make_shared<const cluster::remote::bucket_view>(cluster::remote::view_of(
+        tables.topics, tables.places, tables.bucket, actor_.options_.remote));
   }
   wanted.reply(std::move(found));
 }
@@ -164,6 +171,8 @@ bool metadata_actor::bucket_part::handle(const control_request& request) {
   if (!asked)
     actor_.refuse(request.from, asked.error().code,
                   "invalid request: see ChangeBucket (5E) in wire/protocol.md");
+  else if (asked->action > wire::bucket_action::give_up)
+    decide(request.from, *asked);
   else if (!has_level())
     actor_.refuse(request.from, errc::unsupported,
                   "the bucket is used only after the upgrade: run lnc cluster upgrade --finish");

@@ -246,6 +246,8 @@ void metadata_actor::cluster_part::applied(const applied_entry& what) {
     return;                  // complete_tables() looks at everything
   actor_.bucket_->publish(); // A higher history comes before the log continues after its loss.
   actor_.mirrors_->applied(what);
+  if (what.mirrors)
+    replicas_.note_mirrors_changed();
   if (auto* observer = actor_.options_.observer)
     observer->applied(actor_.contents_, what, leads() || tables() == tables_status::current);
   if (what.rights)
@@ -326,8 +328,10 @@ void metadata_actor::cluster_part::tick() {
   state_.tell_nodes();
   state_.tick();
   replicas_.limit_copies();
-  if (journal_.complete())
+  if (journal_.complete()) {
     replicas_.follow_formats();
+    replicas_.update_mirrored();
+  }
   actor_.journal_.expire_entries(actor_.clock_.steady_ns());
   leader_.tick();
   leader_.work();
@@ -336,6 +340,13 @@ void metadata_actor::cluster_part::tick() {
   health_.tick();
   actor_.mirrors_->tick();
   actor_.bucket_->tick();
+  const auto lacks_bucket = [this](const auto& node) {
+    const auto condition = nodes_.condition_of(node.first);
+    return condition && !condition->reads_bucket.has_value();
+  };
+  if (actor_.options_.bucket == nullptr &&
+      std::ranges::all_of(actor_.contents_.places.nodes(), lacks_bucket))
+    actor_.bucket_->forget_uploads();
   if (auto* observer = actor_.options_.observer; observer != nullptr && journal_.complete()) {
     std::vector<tables_observer::peer> peers;
     for (const auto& [id, row] : actor_.contents_.places.nodes())

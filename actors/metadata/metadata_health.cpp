@@ -4,10 +4,13 @@
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
+#include "cluster/health/loss_findings.hpp"
 #include "cluster/health/wording.hpp"
+#include "cluster/metadata/topic_retention.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
+#include "runtime/thread_cpu.hpp"
 #include "wire/compaction_settings.hpp"
 
 namespace lance::actors {
@@ -331,6 +334,9 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
     if (const auto condition = nodes_.condition_of(node); condition && condition->transaction)
       facts.transactions.push_back(*condition->transaction);
   facts.compaction = compaction_facts(reporting, with_names);
+  for (const auto& [id, topic] : tables.topics.topics())
+    if (cluster::awaits_retention_rule(topic.policy) && !actor_.follows_source(topic.name))
+      facts.without_retention_rule.push_back(with_names ? topic.name : hidden_name);
   for (const auto& ends : state_.relay().cut_links(actor_.clock_.steady_ns()))
     if (tables.places.find(ends.first) != nullptr && tables.places.find(ends.second) != nullptr)
       facts.cut_links.push_back(ends);
@@ -395,13 +401,20 @@ const cluster::health_report& metadata_actor::health_part::judged(bool with_name
   const auto now_ns = actor_.clock_.steady_ns();
   if (known.at_ns != 0 && now_ns < known.at_ns + judged_again_after * known.took_ns)
     return known.report;
+  // Elapsed time would turn a short preemption into a long-lived stale report.
+  const auto cpu_before_ns = runtime::thread_cpu_ns();
   note_leaderless();
   known.report = cluster::judge(facts(with_names));
+  const auto& tables = actor_.contents_;
+  std::ranges::move(cluster::loss_findings(tables.topics, tables.places, tables.bucket,
+                                           actor_.clock_.wall_ns() / ms_in_ns,
+                                           with_names ? nullptr : hidden_name),
+                    std::back_inserter(known.report.findings));
   if (with_names)
     ages_.note(known.report.findings, now_ns / s_in_ns);
   ages_.fill(known.report.findings, now_ns / s_in_ns);
   known.at_ns = actor_.clock_.steady_ns();
-  known.took_ns = known.at_ns - now_ns;
+  known.took_ns = runtime::thread_cpu_ns() - cpu_before_ns;
   return known.report;
 }
 

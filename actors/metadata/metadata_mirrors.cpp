@@ -430,6 +430,7 @@ void metadata_actor::mirror_part::publish() {
   mirror_duties duties{.leads_meta = actor_.cluster_->leads(),
                        .tables_current = actor_.cluster_->tables() == tables_status::current,
                        .disk_is_short = is_disk_short_};
+  news_.set_formats(actor_.directory_.formats().level());
   if (auto seen = news_.next_view(duties.tables_current)) {
     const auto message = caf::make_message(std::move(*seen));
     for (const auto& each : routes.ingestion)

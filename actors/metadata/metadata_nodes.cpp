@@ -253,7 +253,7 @@ void metadata_actor::node_part::place_journal() {
     return;
   journal_members_ = std::move(now);
   auto group = journal_group();
-  auto policy = actor_.policy_of(journal_row(), {0, meta_log});
+  auto policy = actor_.journal_policy();
   policy.replicated = has_others(group);
   actor_.send(actor_.routes_.storage[actor_.shard_of(meta_log)],
               open_log{std::move(policy), nullptr, 0, std::move(group)});
@@ -399,6 +399,7 @@ wire::node_condition metadata_actor::node_part::own_condition() const {
                            blocked};
   own.elections_repeat = elections_.repeats(actor_.clock_.steady_ns());
   own.lacks_cpu = all.lacks_cpu();
+  own.reads_bucket = all.reads_bucket();
   own.impaired = impaired();
   own.partitions_max = all.partitions_max;
   return own;

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
+#include "actors/messages/log_config.hpp"
 #include "actors/metadata/metadata_cluster.hpp"
 #include "actors/metadata/throttle_limits.hpp"
 #include "cluster/metadata/duties.hpp"
-#include "wire/kept_groups.hpp"
 
 namespace lance::actors {
 
@@ -16,11 +16,6 @@ namespace {
 
 /// Hundreds of logs that are created together take seconds; clients give up after 30 s.
 constexpr auto first_report_wait = std::chrono::seconds{20};
-
-cluster::membership made_for(std::vector<node_id> nodes) {
-  std::ranges::sort(nodes);
-  return {std::move(nodes), {}};
-}
 
 } // namespace
 
@@ -103,7 +98,8 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   }
   const auto shard = actor_.shard_of(log);
   const bool is_new = !here_.contains(log);
-  if (is_new && restores(topic, row))
+  wire::log_begin reached;
+  if (is_new && restores(topic, row, reached))
     return actor_.tell_placed(log, row.replicas);
   if (is_new) {
     here_[log] = {topic.name};
@@ -111,30 +107,35 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   }
   actor_.tell_placed(log, row.replicas);
   start_.opening(log, is_new && !actor_.options_.member.alone);
-  group_policy group;
-  group.created = made_for(row.created);
-  group.wanted = row.replicas;
-  group.mode = topic.policy.mode;
-  group.losses = row.losses();
-  group.start = row.start;
-  group.from_bucket = actor_.contents_.bucket.was_lost(log);
-  group.throttle = throttle_;
-  group.listed_as_throttled = wire::lists_as_throttled(topic.policy.settings, row.partition);
-  auto policy = actor_.policy_of(topic, {row.partition, log});
-  opened_without_bucket_ = opened_without_bucket_ || !actor_.may_use_bucket();
-  policy.replicated = row.replicas.size() + row.leaving.size() > 1;
-  std::shared_ptr<const kept_partition> kept;
-  if (auto groups = wire::kept_groups(topic.policy.settings); !groups.empty())
-    kept = std::make_shared<const kept_partition>(
-        kept_partition{topic.id, row.partition, topic.name, std::move(groups)});
-  const auto then = [this, log, is_new](bool made, errc refusal) {
-    opened(log, is_new, made, refusal);
-  };
-  actor_.send(actor_.routes_.storage[shard],
-              open_log{std::move(policy), caf::actor_cast<caf::actor>(&actor_),
-                       actor_.remember(then), std::move(group), std::move(kept)});
+  const auto& options = actor_.options_;
+  const bool uses_bucket = actor_.may_use_bucket();
+  const bool follows_source = actor_.follows_source(topic.name);
+  here_.at(log).follows_source = follows_source;
+  opened_without_bucket_ = opened_without_bucket_ || !uses_bucket;
+  const node_log_options node{actor_.directory_.path(), options.direct, options.linger_ns,
+                              options.retention,
+                              uses_bucket ? options.remote : wire::remote_node{}};
+  auto config = log_config_of(node, topic, row, actor_.contents_.bucket, follows_source);
+  config.group.reached_offset = reached.offset;
+  config.group.reached_record = reached.record;
+  config.group.throttle = throttle_;
+  config.requester = caf::actor_cast<caf::actor>(&actor_);
+  config.cookie = actor_.remember(
+      [this, log, is_new](bool made, errc refusal) { opened(log, is_new, made, refusal); });
+  actor_.send(actor_.routes_.storage[shard], std::move(config));
   if (row.start > cluster::log_placement{}.start)
     actor_.send(actor_.routes_.storage[shard], drop_before{log, row.start});
+}
+
+void metadata_actor::replica_part::update_mirrored() {
+  if (!std::exchange(mirrors_changed_, false))
+    return;
+  std::vector<log_id> outdated;
+  for (const auto& [log, replica] : here_)
+    if (!replica.going && replica.follows_source != actor_.follows_source(replica.topic))
+      outdated.push_back(log);
+  for (const auto log : outdated)
+    place(log);
 }
 
 void metadata_actor::replica_part::opened(log_id log, bool is_new, bool made, errc refusal) {

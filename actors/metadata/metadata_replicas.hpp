@@ -2,6 +2,8 @@
 // start on. Private to the metadata actor's source files.
 #pragma once
 
+#include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -12,11 +14,13 @@
 #include "actors/metadata/metadata_actor.hpp"
 #include "cluster/metadata/node_start.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 class restore_claim;
 }
 
 namespace lance::actors {
+
+struct group_positions;
 
 class metadata_actor::replica_part {
  public:
@@ -29,6 +33,9 @@ class metadata_actor::replica_part {
   void place_all();
   /// Gives the open logs their policies again when the format level has begun to allow uploads.
   void follow_formats();
+  void note_mirrors_changed() noexcept { mirrors_changed_ = true; }
+  /// Gives the logs their policies again whose topics have begun or ceased to follow a source.
+  void update_mirrored();
   /// Gives the shards the throttles that hold now. They change with the table, and with the nodes
   /// that copy to the same receiver.
   void limit_copies();
@@ -49,18 +56,31 @@ class metadata_actor::replica_part {
  private:
   struct replica_here {
     std::string topic;
-    bool going = false; ///< its files are being removed
+    bool going = false;          ///< its files are being removed
+    bool follows_source = false; ///< State of the topic when the log last got its policy.
   };
 
   struct restoring_log {
     std::string topic;
     std::string directory;
-    std::shared_ptr<cluster::restore_claim> claim;
+    std::shared_ptr<cluster::remote::restore_claim> claim;
+    std::uint64_t deadline_ns = 0; ///< End of the wait for the consumer groups.
+    wire::log_begin begin{};       ///< Highest committed position.
+    bool is_ready = false;
+    unsigned steady_lookups = 0; ///< Consecutive lookups at which all `__groups` logs were led.
   };
 
-  /// Returns true while a log that has lost all replicas waits for what the bucket has of it.
-  bool restores(const cluster::topic& topic, const cluster::log_placement& row);
-  void restore_ended(log_id log, const std::shared_ptr<cluster::restore_claim>& claim, bool made);
+  /// Returns true while a log that has lost all replicas is being prepared. Afterwards `begin` is
+  /// where the log begins if it has no files.
+  bool restores(const cluster::topic& topic, const cluster::log_placement& row,
+                wire::log_begin& begin);
+  /// Returns a cookie for log_opened that runs `step`, unless the restore was cancelled.
+  std::uint64_t restore_step(log_id log, std::function<void(bool made)> step);
+  void find_readers(log_id log);
+  void find_readers_after(log_id log, std::chrono::milliseconds pause);
+  void readers_found(log_id log, const group_positions& found);
+  /// Returns true if a restore from the bucket has begun.
+  bool restores_from_bucket(const cluster::topic& topic, const cluster::log_placement& row);
   /// The log is deleted or has moved, and then counts as a replica that is to be removed.
   void cancel_restore(log_id log);
   void arrive_late(log_id log);
@@ -74,6 +94,7 @@ class metadata_actor::replica_part {
   std::set<log_id> current_internal_logs_;
   cluster::node_start start_;
   bool opened_without_bucket_ = false; // A log has got its policy while no bucket could be used.
+  bool mirrors_changed_ = false;
   std::shared_ptr<move_throttle> throttle_ = std::make_shared<move_throttle>();
 };
 

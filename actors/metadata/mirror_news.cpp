@@ -51,6 +51,7 @@ std::optional<mirrors_seen> mirror_news::next_view(bool tables_current) {
       (view_ != nullptr || !table.links().empty() || !table.topics().empty())) {
     auto made = cluster::mirror_tables_of(table, tables_.topics, tables_.places);
     made.has_bucket = has_bucket_;
+    made.formats = formats_;
     view_ = std::make_shared<const mirror_view>(
         std::make_shared<const cluster::mirror_tables>(std::move(made)), board_);
     lags_ = false;

@@ -27,6 +27,10 @@ class mirror_news {
   /// topic or log. Other changes wait, so that one view serves many entries.
   [[nodiscard]] bool applied(const applied_entry& what);
   void tables_replaced() noexcept { is_outdated_ = true; }
+  void set_formats(std::uint32_t level) noexcept {
+    is_outdated_ = is_outdated_ || level != formats_;
+    formats_ = level;
+  }
   /// Lets the tables of the next view have the new topics, logs and settings. The owner calls this
   /// function each second.
   void catch_up() noexcept { is_outdated_ = is_outdated_ || lags_; }
@@ -45,6 +49,7 @@ class mirror_news {
 
   const journal_contents& tables_;
   const bool has_bucket_;
+  std::uint32_t formats_ = 0;
   const std::shared_ptr<mirror_board> board_ = std::make_shared<mirror_board>();
   std::shared_ptr<const mirror_view> view_;
   std::optional<mirror_duties> told_;

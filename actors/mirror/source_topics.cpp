@@ -3,6 +3,7 @@
 #include <set>
 
 #include "actors/mirror/source_calls.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::actors::from_kafka {
 
@@ -179,16 +180,16 @@ local_sizes(session& source, std::span<const cluster::source_partition> partitio
   return sizes;
 }
 
-} // namespace
-
-mirror_results<wire::topic_settings> read_settings(session& source,
-                                                   std::span<const std::string> topics) {
+/// Without `keys` the source describes all settings.
+mirror_results<wire::topic_settings>
+describe_source_configs(session& source, std::span<const std::string> topics,
+                        const std::optional<std::vector<std::string_view>>& keys) {
   mirror_results<wire::topic_settings> results(topics.size(), unanswered("DescribeConfigs"));
   for (std::size_t begin = 0; begin < topics.size(); begin += topics_in_settings_request_max) {
     const auto end = std::min(topics.size(), begin + topics_in_settings_request_max);
     protocol::describe_configs_request request;
     for (auto place = begin; place < end; ++place)
-      request.resources.push_back({topic_as_resource, topics[place], std::nullopt});
+      request.resources.push_back({topic_as_resource, topics[place], keys});
     const auto asked = exchange_of(std::move(request));
     source.ask_any(asked);
     const auto response = decoded<protocol::describe_configs_response>(*asked);
@@ -204,6 +205,32 @@ mirror_results<wire::topic_settings> read_settings(session& source,
     for (auto place = begin; place < end; ++place)
       if (const auto found = told.find(topics[place]); found != told.end())
         results[place] = settings_in(*found->second);
+  }
+  return results;
+}
+
+} // namespace
+
+// A LANCE source shows the retention rule only on request. Kafka ignores the unknown key.
+mirror_results<wire::topic_settings> read_settings(session& source,
+                                                   std::span<const std::string> topics) {
+  auto results = describe_source_configs(source, topics, std::nullopt);
+  std::vector<std::string> limited;
+  std::vector<std::size_t> places;
+  for (std::size_t place = 0; place < topics.size(); ++place)
+    if (results[place] && wire::has_kafka_size_limit(*results[place])) {
+      limited.push_back(topics[place]);
+      places.push_back(place);
+    }
+  const auto rules =
+      describe_source_configs(source, limited, std::vector{wire::retention_rule_setting});
+  for (std::size_t at = 0; at < places.size(); ++at) {
+    auto& settings = results[places[at]];
+    if (!rules[at])
+      settings = rules[at];
+    else if (const auto rule = wire::value_of(*rules[at], wire::retention_rule_setting);
+             !rule.empty())
+      wire::set(*settings, wire::retention_rule_setting, rule);
   }
   return results;
 }

@@ -9,7 +9,7 @@
 #include "actors/node/new_cluster_report.hpp"
 #include "actors/node/system_disk.hpp"
 #include "actors/ops/clock_watch.hpp"
-#include "actors/remote/remote_thread.hpp"
+#include "actors/remote/scheduler_thread.hpp"
 #include "cluster/remote/restore_cluster.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/metrics.hpp"
@@ -23,9 +23,10 @@ namespace {
 
 class bucket_restore {
  public:
-  bucket_restore(const config::config& values, remote_thread& thread, std::ostream& errors)
+  bucket_restore(const config::config& values, const new_cluster_options& options,
+                 remote::scheduler_thread& thread, std::ostream& errors)
       : self_{static_cast<std::uint16_t>(values.node.id)}, path_(values.node.data_dir),
-        copies_all_(values.remote.copy_all), thread_(thread), errors_(errors) {}
+        copies_all_(values.remote.copy_all), options_(options), thread_(thread), errors_(errors) {}
 
   // Each function returns false after a failure, and problem() is a sentence then.
   [[nodiscard]] bool is_empty();
@@ -34,7 +35,9 @@ class bucket_restore {
   [[nodiscard]] bool fill();
 
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
-  [[nodiscard]] const cluster::restore_report& report() const noexcept { return found_.report; }
+  [[nodiscard]] const cluster::remote::restore_report& report() const noexcept {
+    return found_.report;
+  }
 
  private:
   bool run_course(bool writes);
@@ -49,14 +52,15 @@ class bucket_restore {
   const node_id self_;
   const std::string path_;
   const bool copies_all_;
-  remote_thread& thread_;
+  const new_cluster_options& options_;
+  remote::scheduler_thread& thread_;
   std::ostream& errors_;
   const std::unique_ptr<storage::disk> files_ = storage::make_posix_disk({});
   const runtime::real_clock clock_{};
   std::unique_ptr<storage::data_dir> home_;
   runtime::metrics_registry metrics_;
   std::optional<clock_watch> times_; // New batches carry its times.
-  cluster::restored_cluster found_;
+  cluster::remote::restored_cluster found_;
   std::string problem_;
 };
 
@@ -80,7 +84,7 @@ bool bucket_restore::is_empty() {
            !name.starts_with(storage::layout::restoring_name);
   });
   if (other != names->end())
-    problem_ = path_ + " is not empty: it has " + cluster::shown_store_text(*other) +
+    problem_ = path_ + " is not empty: it has " + cluster::remote::shown_store_text(*other) +
                ". Nothing was changed. Name an empty directory with --data-dir";
   return other == names->end();
 }
@@ -88,14 +92,22 @@ bool bucket_restore::is_empty() {
 bool bucket_restore::run_course(bool writes) {
   constexpr std::uint64_t progress_interval_ns = 10 * s_in_ns;
   std::random_device source;
-  cluster::restore_request request{
+  cluster::remote::restore_request request{
       .self = self_, .seed = std::uint64_t{source()} << 32U | source(), .copies_all = copies_all_};
+  if (const auto chosen = uuid_of(options_.cluster))
+    request.cluster = *chosen;
+  request.skips_unreadable = options_.skip_unreadable;
+  request.rewound_groups = {options_.rewind.begin(), options_.rewind.end()};
+  if (options_.rewind_all || options_.keep_offsets)
+    request.other_groups = options_.rewind_all ? cluster::remote::rewind_choice::rewind
+                                               : cluster::remote::rewind_choice::keep;
   if (writes) {
     request.data_dir = path_;
-    request.prepare = [this]() -> cluster::store_result<> {
+    request.prepare = [this]() -> cluster::remote::store_result<> {
       if (mark() && open_directory())
         return {};
-      return tl::unexpected{cluster::store_failure{cluster::store_fault::local, problem_}};
+      return tl::unexpected{
+          cluster::remote::store_failure{cluster::remote::store_fault::local, problem_}};
     };
   }
   request.progress = [this, told_ns = clock_.steady_ns()](std::size_t done,
@@ -105,8 +117,8 @@ bool bucket_restore::run_course(bool writes) {
     told_ns = clock_.steady_ns();
     errors_ << "lance: new-cluster: " << done << " of " << all << " partitions are read\n";
   };
-  auto outcome = thread_.run(
-      cluster::restore_cluster(thread_.loop(), thread_.store(), *files_, std::move(request)));
+  auto outcome = thread_.run(cluster::remote::restore_cluster(thread_.scheduler(), thread_.store(),
+                                                              *files_, std::move(request)));
   if (!outcome) {
     const auto& why = outcome.error();
     problem_ = why.sentence + (why.remedy.empty() ? "" : "; " + why.remedy);
@@ -182,18 +194,24 @@ int run_bucket_restore(const config::config& values, const new_cluster_options& 
     return give_up("--from-bucket needs remote.url: name the configuration of the lost cluster "
                    "with --config",
                    cannot_work);
-  const auto thread = remote_thread::open(values.remote);
+  if (!options.cluster.empty() && !uuid_of(options.cluster))
+    return give_up("--cluster needs the uuid of a cluster, as the report prints it", cannot_work);
+  const auto thread = remote::scheduler_thread::open(values.remote);
   if (!thread)
     return give_up(thread.error(), cannot_work);
-  bucket_restore restore{values, **thread, errors};
+  bucket_restore restore{values, options, **thread, errors};
   if (!restore.is_empty())
     return give_up(restore.problem(), cannot_work);
   if (!(options.yes ? restore.fill() : restore.look()))
     return give_up(restore.problem(), failed);
-  const bucket_restore_report report{restore.report(), values.node.data_dir, values.remote.url,
-                                     node_id{static_cast<std::uint16_t>(values.node.id)},
-                                     options.yes};
+  const bucket_restore_report report{
+      restore.report(),  values.node.data_dir,
+      values.remote.url, node_id{static_cast<std::uint16_t>(values.node.id)},
+      options.yes,       values.network.advertised};
   out << (options.json ? json_of(report) : text_of(report)) << std::flush;
+  if (options.json && !report.advertised.empty()) // The text report has this warning too.
+    errors << "lance: new-cluster: warning: this configuration sends all clients to "
+           << report.advertised << ". For a drill, remove network.advertised\n";
   return 0;
 }
 

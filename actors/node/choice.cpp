@@ -33,10 +33,10 @@ std::uint64_t descriptors_of_shard_pairs(const config::config& values, std::size
 /// Returns the descriptors that the store takes at most. Each open request and the renewal of the
 /// credentials have a connection with three, and each upload has its file.
 std::uint64_t descriptors_of_store(const config::config& values) {
-  using enum cluster::request_class;
-  const auto uploads = cluster::requests_at_once(upload);
-  const auto requests =
-      cluster::requests_at_once(load) + uploads + cluster::requests_at_once(control);
+  using enum cluster::remote::request_class;
+  const auto uploads = cluster::remote::requests_at_once(upload);
+  const auto requests = cluster::remote::requests_at_once(load) + uploads +
+                        cluster::remote::requests_at_once(control);
   return values.remote.enabled() ? 3 * (requests + 1) + uploads : 0;
 }
 

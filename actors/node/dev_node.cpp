@@ -53,7 +53,7 @@ std::string add_remote_folder(const std::string& folder, flag_values& given) {
   const auto path = flaw ? std::filesystem::path{} : std::filesystem::canonical(folder, flaw);
   if (flaw)
     return "cannot create " + folder + ": " + flaw.message();
-  if (std::filesystem::exists(path / cluster::owner_key, flaw))
+  if (std::filesystem::exists(path / cluster::remote::owner_key, flaw))
     return folder + " belongs to an earlier cluster, so a new one could not upload to it: name "
                     "another directory, or delete this one";
   given.emplace_back("remote.url", std::string{config::folder_scheme} + path.string());

@@ -29,6 +29,7 @@
 #include "storage/recovery/cut_log.hpp"
 #include "storage/recovery/offline_replay.hpp"
 #include "storage/recovery/open_log.hpp"
+#include "storage/remote/manifest.hpp"
 #include "storage/segments/segment_files.hpp"
 
 namespace lance::actors {
@@ -53,6 +54,27 @@ struct reached {
   }
 };
 
+// Adds the records that the replica has only in the bucket. A node reports a corrupted manifest
+// when it opens the log.
+void add_remote_records(storage::disk& files, const std::string& directory, log_id log,
+                        const storage::stored_log& local, topic_left& to) {
+  const auto remote =
+      storage::remote::manifest::open(files, directory, log).and_then([](auto list) {
+        return list.summary();
+      });
+  if (!remote || remote->empty())
+    return;
+  const auto first = remote->front.metadata.facts.first_record;
+  const auto& last = remote->back.metadata.facts;
+  const auto end =
+      local.batches > 0 ? std::clamp(local.first_record, first, last.end_record) : last.end_record;
+  auto records = end.value - first.value;
+  for (const auto& gap : remote->gaps)
+    records -= std::min(records, gap.to.record.value - gap.from.record.value);
+  to.records += records;
+  to.newest_ns = std::max(to.newest_ns, last.last_ns);
+}
+
 class left_node {
  public:
   left_node(storage::disk& door, std::string path) : door_(door), path_(std::move(path)) {}
@@ -75,7 +97,7 @@ class left_node {
   result<std::string> decide();
   result<> rewrite_tables(storage::data_dir& home);
   result<> fit_to_tables(storage::data_dir& home, const cluster::log_placement& placed,
-                         cluster::encoded_entries& entries);
+                         cluster::remote::encoded_entries& entries);
   result<> begin_empty(storage::data_dir& home, const cluster::log_placement& placed);
   result<> remove(std::string_view name);
   template <class T>
@@ -201,6 +223,8 @@ result<topic_left> left_node::look_at(const cluster::topic& row) {
       return fails(stored, "partition " + std::to_string(partition) + " of " + row.name +
                                " cannot be read");
     found.records += stored->records();
+    add_remote_records(door_, layout::log_directory(path_, row.name, partition), placed->log,
+                       *stored, found);
     found.newest_ns = std::max(found.newest_ns, stored->newest_ns);
     found.may_lack_newest =
         found.may_lack_newest || placed->replicas.size() + placed->leaving.size() > 1;
@@ -312,7 +336,8 @@ result<> left_node::begin_empty(storage::data_dir& home, const cluster::log_plac
       !moved)
     return fails(moved, directory + " cannot be moved to the quarantine");
   const auto& at = reached_[placed.log];
-  if (at.offset == byte_offset{} && placed.start == storage::first_batch_number)
+  if (at.offset == byte_offset{} && at.record == record_number{} &&
+      placed.start == storage::first_batch_number)
     return {}; // it begins where every log does
   storage::log_start start;
   start.log = placed.log;
@@ -328,7 +353,7 @@ result<> left_node::begin_empty(storage::data_dir& home, const cluster::log_plac
 // The node may know of deletions that its replica has not reached. New batches below the start
 // would be deleted as if they were old, so a replica that ends there counts as missing.
 result<> left_node::fit_to_tables(storage::data_dir& home, const cluster::log_placement& placed,
-                                  cluster::encoded_entries& entries) {
+                                  cluster::remote::encoded_entries& entries) {
   const auto* topic = tables_.topics.find(placed.topic);
   const auto first_kept = tables_.bucket.first_record(placed.log);
   if (topic == nullptr ||
@@ -346,12 +371,17 @@ result<> left_node::fit_to_tables(storage::data_dir& home, const cluster::log_pl
   const auto end_record = std::max(stored->end_record, start.next_record);
   if (end >= placed.start) {
     if (end_record < first_kept) // A restore must not hide the new records with these numbers.
-      entries.push_back(encode(cluster::bucket_entry{cluster::first_record_kept{placed.log, {}}}));
+      entries.push_back(encode(
+          cluster::remote::bucket_entry{cluster::remote::first_record_kept{placed.log, {}}}));
     return {};
   }
   reached_[placed.log].add({}, std::max(end_record, first_kept));
   if (tables_.bucket.has_bucket())
-    entries.push_back(encode(cluster::bucket_entry{cluster::remote_log_lost{placed.log}}));
+    entries.push_back(
+        encode(cluster::remote::bucket_entry{cluster::remote::remote_log_lost{placed.log}}));
+  if (tables_.bucket.has_bucket() && identity_.formats >= runtime::recovery_level)
+    entries.push_back(
+        encode(cluster::remote::bucket_entry{cluster::remote::log_loss_kept{placed.log}}));
   return begin_empty(home, placed);
 }
 
@@ -359,9 +389,12 @@ result<> left_node::rewrite_tables(storage::data_dir& home) {
   std::vector<std::vector<std::byte>> entries;
   const auto& bucket = tables_.bucket;
   if (bucket.has_bucket()) // The previous cluster may still run, and use it.
-    entries.push_back(cluster::encode(cluster::bucket_entry{
-        cluster::with_hold(bucket.ownership(), cluster::bucket_hold::new_cluster,
-                           cluster::next_ids_of(tables_.topics, tables_.places))}));
+    entries.push_back(encode(cluster::remote::bucket_entry{
+        cluster::remote::with_hold(bucket.ownership(), cluster::remote::bucket_hold::new_cluster,
+                                   cluster::remote::next_ids_of(tables_.topics, tables_.places))}));
+  if (bucket.has_bucket() && notes_ && identity_.formats >= runtime::recovery_level)
+    entries.push_back(
+        encode(cluster::remote::bucket_entry{cluster::remote::cluster_continued{notes_->cluster}}));
   for (const auto& [log, placed] : tables_.places.logs())
     if (const auto done = placed.open_on(identity_.id) ? fit_to_tables(home, placed, entries)
                                                        : begin_empty(home, placed);

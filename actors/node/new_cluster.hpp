@@ -11,6 +11,7 @@
 
 #include <iosfwd>
 #include <string>
+#include <vector>
 
 #include "config/config.hpp"
 
@@ -19,6 +20,12 @@ namespace lance::actors {
 struct new_cluster_options {
   bool yes = false; ///< else it only reports
   bool json = false;
+  // The remaining options belong to --from-bucket.
+  std::string cluster{};
+  bool skip_unreadable = false;
+  std::vector<std::string> rewind{};
+  bool rewind_all = false;
+  bool keep_offsets = false;
 };
 
 /// Exit code: 0, also of a report alone; 1 after a failure; 2 where it cannot work (a node that

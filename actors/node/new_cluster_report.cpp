@@ -1,12 +1,11 @@
 #include "actors/node/new_cluster_report.hpp"
 
 #include <algorithm>
-#include <array>
-#include <ctime>
 
 #include <nlohmann/json.hpp>
 
 #include "cluster/remote/restore_report.hpp"
+#include "runtime/utc_text.hpp"
 
 namespace lance::actors {
 
@@ -16,13 +15,7 @@ constexpr std::size_t topics_named = 50; // --json names all of them
 constexpr std::size_t partitions_named = 8;
 
 std::string time_text(std::uint64_t ns) {
-  if (ns == 0)
-    return "-";
-  const auto seconds = static_cast<std::time_t>(ns / s_in_ns);
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts)};
+  return runtime::utc_text(ns / ms_in_ns);
 }
 
 std::string counted(std::uint64_t count, std::string_view what) {
@@ -94,17 +87,17 @@ std::string missing_text(const new_cluster_report& report) {
 
 constexpr const char* adopt_command = "lnc remote adopt";
 
-std::string name_of_restored(const cluster::restored_partition& one) {
+std::string name_of_restored(const cluster::remote::restored_partition& one) {
   return one.topic + "/" + std::to_string(one.partition);
 }
 
 // Kafka's tools call the number of a record its offset.
-std::optional<std::uint64_t> last_offset_of(const cluster::log_outcome& found) {
+std::optional<std::uint64_t> last_offset_of(const cluster::remote::log_outcome& found) {
   return found.begin.record < found.end.record ? std::optional{found.end.record.value - 1}
                                                : std::nullopt;
 }
 
-std::string restored_table(const std::vector<cluster::restored_partition>& partitions) {
+std::string restored_table(const std::vector<cluster::remote::restored_partition>& partitions) {
   std::size_t width = 11;
   for (const auto& each : partitions)
     width = std::max(width, name_of_restored(each).size() + 2);
@@ -122,7 +115,7 @@ std::string restored_table(const std::vector<cluster::restored_partition>& parti
   return text;
 }
 
-std::string restored_losses(const cluster::restore_report& found) {
+std::string restored_losses(const cluster::remote::restore_report& found) {
   std::string text;
   std::uint64_t moved = 0;
   for (const auto& each : found.partitions) {
@@ -133,14 +126,19 @@ std::string restored_losses(const cluster::restore_report& found) {
               (gap.first ? std::to_string(gap.first->value) + " to " : "up to ") +
               std::to_string(gap.end.value - 1) + " are missing\n";
     for (const auto& key : each.found.corrupted)
-      text += name + "the object " + key + " is corrupted or incomplete, and was left out\n";
+      text += name + "the object " + key + " is corrupted or unreadable, and was left out\n";
+    if (each.found.foreign_segments > 0)
+      text += name + "left out " + counted(each.found.foreign_segments, "segment") +
+              " of other clusters\n";
     if (each.found.older_objects_below)
       text += name + "older objects cannot be used, and stay until: lnc remote give-up\n";
   }
+  for (const auto& name : found.empty_topics)
+    text += "  " + name + ": the topic returns empty\n";
   for (const auto& warning : found.warnings)
     text += "  " + warning + "\n";
-  text += "  The records behind each last offset: those of the last remote.segment_s, or more if "
-          "uploads\n    were behind. A transaction may be there in part\n"
+  text += "  The records after each last offset: those of the last remote.segment_s, or more if "
+          "uploads\n    lagged. A transaction may be there in part\n"
           "  Topics, users, ACLs, committed offsets and deletions that changed after " +
           time_text(found.tables_ms * ms_in_ns) + "\n";
   if (moved > 0)
@@ -155,7 +153,53 @@ std::string restored_losses(const cluster::restore_report& found) {
   return text;
 }
 
-nlohmann::json json_of_restored(const cluster::restored_partition& one) {
+const char* word_of_choice(cluster::remote::rewind_choice choice) {
+  using cluster::remote::rewind_choice;
+  return choice == rewind_choice::rewind ? "rewind"
+         : choice == rewind_choice::keep ? "keep"
+                                         : "undecided";
+}
+
+std::string restored_groups_text(const cluster::remote::restore_report& found, bool done) {
+  std::string text;
+  if (found.complete_ms)
+    text = "\nThe uploaded topics are complete up to " + time_text(*found.complete_ms * ms_in_ns) +
+           ", except for any gaps above.\nThe limit is " + found.limiting_partition + ".\n";
+  if (found.rewinds.empty())
+    return text;
+  text += "These consumer groups have committed later, so results of their input may be lost:\n  " +
+          padded("CHOICE", 12) + padded("RECORDS TO REPEAT", 20) + "GROUP\n";
+  bool is_open = false;
+  for (const auto& each : found.rewinds) {
+    is_open = is_open || each.choice == cluster::remote::rewind_choice::undecided;
+    text += "  " + padded(word_of_choice(each.choice), 12) +
+            padded(std::to_string(each.records), 20) +
+            cluster::remote::shown_store_text(each.group, each.group.size()) + "\n";
+  }
+  text += "After a rewind a group repeats that input, so some results may appear twice.\n";
+  if (!is_open)
+    return text;
+  return text + "Undecided groups keep their offsets, and health warns until you choose.\n" +
+         (done ? "When the node runs, and before the consumers start, see:\n  lnc remote rewind "
+                 "--all --dry-run\n"
+               : "Choose with --rewind GROUP, --rewind-all and --keep-offsets, or after the "
+                 "restore.\n");
+}
+
+std::string restore_cautions(const bucket_restore_report& report) {
+  std::string text;
+  if (!report.found.other_clusters.empty())
+    text = "\nOther clusters have used this prefix too. To restore one of them instead, add:\n";
+  for (const auto& each : report.found.other_clusters)
+    text += "  --cluster " + text_of(each) + "\n";
+  if (!report.advertised.empty())
+    text += "\nThis configuration sends all clients to " + report.advertised +
+            ". For a drill, remove network.advertised\nbefore you start the node, or its clients "
+            "read and write in the running cluster.\n";
+  return text;
+}
+
+nlohmann::json json_of_restored(const cluster::remote::restored_partition& one) {
   const auto& found = one.found;
   auto gaps = nlohmann::json::array();
   for (const auto& gap : found.gaps)
@@ -174,6 +218,7 @@ nlohmann::json json_of_restored(const cluster::restored_partition& one) {
           {"local_bytes", found.local_bytes},
           {"gaps", std::move(gaps)},
           {"corrupted_objects", found.corrupted},
+          {"foreign_segments", found.foreign_segments},
           {"moved_offsets", one.moved_offsets}};
 }
 
@@ -196,7 +241,8 @@ std::string text_of(const bucket_restore_report& report) {
   if (local_bytes > 0)
     text += "Compacted topics take " + std::to_string((local_bytes + MiB - 1) / MiB) +
             " MiB of the disk.\n";
-  text += "\nWhat is lost:\n" + restored_losses(found);
+  text += "\nWhat is lost:\n" + restored_losses(found) + restored_groups_text(found, report.done) +
+          restore_cautions(report);
   if (found.tees > 0)
     text += "\nTees are paused. After lnc tee resume they may send some records again.\n";
   if (found.mirrors > 0)
@@ -220,25 +266,43 @@ std::string json_of(const bucket_restore_report& report) {
   auto partitions = nlohmann::json::array();
   for (const auto& each : found.partitions)
     partitions.push_back(json_of_restored(each));
-  const nlohmann::json object{{"data_dir", report.data_dir},
-                              {"node", report.node.value},
-                              {"url", report.url},
-                              {"cluster", to_text(found.cluster)},
-                              {"history", found.history},
-                              {"tables_ms", found.tables_ms},
-                              {"warnings", found.warnings},
-                              {"topics", found.topics},
-                              {"partitions", std::move(partitions)},
-                              {"consumer_groups", found.consumer_groups},
-                              {"users", found.users},
-                              {"acls", found.acls},
-                              {"quotas", found.quotas},
-                              {"tees", found.tees},
-                              {"mirrors", found.mirrors},
-                              {"open_transactions", found.open_transactions},
-                              {"unknown_folders", found.unknown_folders},
-                              {"adopt_command", adopt_command},
-                              {"done", report.done}};
+  auto groups = nlohmann::json::array();
+  for (const auto& each : found.rewinds)
+    groups.push_back({{"group", each.group},
+                      {"partitions", each.targets.size()},
+                      {"records", each.records},
+                      {"choice", word_of_choice(each.choice)}});
+  auto others = nlohmann::json::array();
+  for (const auto& each : found.other_clusters)
+    others.push_back({{"cluster", to_text(each.id)},
+                      {"tables_ms", each.state_ms},
+                      {"topics", each.topics.size()}});
+  const nlohmann::json object{
+      {"data_dir", report.data_dir},
+      {"node", report.node.value},
+      {"url", report.url},
+      {"cluster", to_text(found.cluster)},
+      {"history", found.epoch},
+      {"tables_ms", found.tables_ms},
+      {"warnings", found.warnings},
+      {"topics", found.topics},
+      {"partitions", std::move(partitions)},
+      {"consumer_groups", found.consumer_groups},
+      {"users", found.users},
+      {"acls", found.acls},
+      {"quotas", found.quotas},
+      {"tees", found.tees},
+      {"mirrors", found.mirrors},
+      {"open_transactions", found.open_transactions},
+      {"unknown_folders", found.unknown_folders},
+      {"complete_ms", found.complete_ms ? nlohmann::json(*found.complete_ms) : nlohmann::json()},
+      {"limiting_partition", found.limiting_partition},
+      {"empty_topics", found.empty_topics},
+      {"later_groups", std::move(groups)},
+      {"other_clusters", std::move(others)},
+      {"advertised", report.advertised},
+      {"adopt_command", adopt_command},
+      {"done", report.done}};
   return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 

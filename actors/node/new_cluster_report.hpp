@@ -10,7 +10,7 @@
 
 #include "runtime/types.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 struct restore_report;
 }
 
@@ -48,11 +48,12 @@ struct new_cluster_report {
 
 /// With --from-bucket the command reports this instead.
 struct bucket_restore_report {
-  const cluster::restore_report& found;
+  const cluster::remote::restore_report& found;
   std::string data_dir{};
   std::string url{};
   node_id node{};
-  bool done = false; ///< The directory is filled. Otherwise nothing was changed.
+  bool done = false;        ///< The directory is filled. Otherwise nothing was changed.
+  std::string advertised{}; ///< network.advertised of the configuration.
 };
 
 [[nodiscard]] std::string text_of(const bucket_restore_report& report);

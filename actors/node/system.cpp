@@ -405,7 +405,7 @@ std::string check_files(const config::config& values, std::string& notice) {
       !tee_reach::parse(values.mirror.targets, why, "mirror"))
     return why;
   if (values.remote.enabled())
-    if (const auto opened = remote_thread::open(values.remote); !opened)
+    if (const auto opened = remote::scheduler_thread::open(values.remote); !opened)
       return "remote.url is set, but " + opened.error();
   if (!certificate_watch::make(values.tls, seconds_now(runtime::real_clock{}), why))
     return why;

@@ -24,12 +24,12 @@
 #include "actors/ops/partition_metrics.hpp"
 #include "actors/ops/remote_metrics.hpp"
 #include "actors/ops/upkeep_actor.hpp"
-#include "actors/shard/ingestion_actor.hpp"
-#include "actors/shard/storage_actor.hpp"
+#include "actors/shard/shard_actor.hpp"
 #include "actors/tees/tee_actor.hpp"
 #include "config/judge.hpp"
 #include "runtime/lane_scheduler.hpp"
 #include "runtime/log.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::actors {
 
@@ -119,13 +119,13 @@ result<> node_actors::start_lanes(const config::config& values, std::string& exp
 result<> node_actors::open_bucket(const config::config& values, std::string& explanation) {
   if (!values.remote.enabled())
     return {};
-  auto thread = remote_thread::open(values.remote);
+  auto thread = remote::scheduler_thread::open(values.remote);
   if (!thread) {
     explanation = "remote.url is set, but " + thread.error();
     return fail(errc::bad_config);
   }
-  remote_ = std::make_unique<remote_service>(*std::move(thread), values, *with_.disk.files,
-                                             remote_board_, with_.chosen.plan.shards.size());
+  remote_ = std::make_unique<remote::service>(*std::move(thread), values, *with_.disk.files,
+                                              remote_board_, with_.chosen.plan.shards.size());
   return {};
 }
 
@@ -139,7 +139,7 @@ void node_actors::start_bucket() {
                     const auto& actor = wanted.log == meta_log ? metadata : groups;
                     caf::anon_send(actor, std::move(wanted));
                   },
-                  to_metadata, to_metadata, to_metadata});
+                  to_metadata, to_metadata, to_metadata, to_metadata});
 }
 
 void node_actors::spawn_networks(const config::config& values, const client_sockets& listeners,
@@ -200,28 +200,30 @@ void node_actors::spawn_shards(const config::config& values) {
     auto& memory = *with_.memory.shards[i];
     const auto number = static_cast<std::uint16_t>(i);
     ingestion_.push_back(lanes.spawn_on<ingestion_actor>(
-        shards[i].ingest_lane,
+        shards[i].ingest_lane, ingestion_lane_host::options{},
         ingestion_options{number, home.identity().id, with_.storage, &home.formats()},
         std::ref(memory.ingestion), std::ref(with_.metrics.make_set())));
     storage_.push_back(lanes.spawn_on<storage_actor>(
-        shards[i].io_lane,
-        storage_actor_options{.shard = number,
-                              .shards = static_cast<unsigned>(shards.size()),
-                              .groups = with_.cluster.groups(),
-                              .storage = with_.storage,
-                              .recycled = &with_.memory.recycled,
-                              .cache_memory = &with_.memory.read_caches,
-                              .pulse = &with_.disk.pulses.emplace_back(),
-                              .extents = with_.disk.extents.get(),
-                              .stalls = &stalls_.add("shard " + std::to_string(i)),
-                              .direct = values.io.o_direct,
-                              .retention_grace_ns = values.retention.grace_s * s_in_ns,
-                              .compaction = &*compaction_,
-                              .key_map_bytes = key_map_bytes,
-                              .node_metrics = &with_.metrics,
-                              .move_min_bytes_per_s = values.cluster.move_min_bytes_per_s,
-                              .holds = &holds_,
-                              .remote = remote_ != nullptr ? &remote_->segments() : nullptr},
+        shards[i].io_lane, storage_lane_host::options{*compaction_, values.io.o_direct},
+        shard_storage_options{
+            .shard = number,
+            .shards = static_cast<unsigned>(shards.size()),
+            .groups = with_.cluster.groups(),
+            .storage = with_.storage,
+            .recycled = &with_.memory.recycled,
+            .cache_memory = &with_.memory.read_caches,
+            .pulse = &with_.disk.pulses.emplace_back(),
+            .extents = with_.disk.extents.get(),
+            .stalls = &stalls_.add("shard " + std::to_string(i)),
+            .direct = values.io.o_direct,
+            .retention_grace_ns = values.retention.grace_s * s_in_ns,
+            .key_map_bytes = key_map_bytes,
+            .node_metrics = &with_.metrics,
+            .move_min_bytes_per_s = values.cluster.move_min_bytes_per_s,
+            .holds = &holds_,
+            .remote = remote_ != nullptr ? &remote_->segments() : nullptr,
+            .owner_interval_ns =
+                std::min<std::uint64_t>(values.remote.state_s, values.remote.segment_s) * s_in_ns},
         std::ref(memory.storage), std::ref(home), std::ref(with_.metrics.make_set())));
   }
 }
@@ -244,6 +246,9 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   options.held_transaction = [this] { return transactions_.held(); };
   options.stall = [this] { return stalls_.cause(); };
   options.lacks_cpu = [this] { return stalls_.lacks_cpu(); };
+  options.reads_bucket = [this] {
+    return remote_board_.access(runtime::real_clock{}.steady_ns()).reads;
+  };
   options.max_frame_bytes = values.network.max_frame_bytes;
   options.linger_ns = values.io.linger_us * us_in_ns;
   options.direct = values.io.o_direct;
@@ -254,6 +259,9 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
     return metrics.snapshot(runtime::histogram::io_flush_latency).percentile_ns(0.5);
   };
   options.retention = {values.retention.max_age_s, values.retention.max_bytes};
+  if (const auto rule = values.retention.rule; rule != config::retention_rule::automatic)
+    options.retention_rule =
+        rule == config::retention_rule::at_least ? wire::at_least_rule : wire::at_most_rule;
   options.retention_grace_s = values.retention.grace_s;
   options.remote = node_settings_of(values).remote;
   options.bucket = remote_.get();
@@ -326,11 +334,15 @@ void node_actors::spawn_groups(const config::config& values) {
                    [this](const report_call& call) { return remote_reporter_->report(call); });
   symptoms_ = std::make_unique<symptom_reporter>(dial_own_node(networks_), lags_, with_.metrics,
                                                  values.tls.cert, shares_, *remote_reporter_,
-                                                 [this] { return ask_for_replicas(); });
+                                                 holds_, [this] { return ask_for_replicas(); });
   symptoms_->add_source([this](const report_call&, std::vector<wire::warning>& to) {
     add_hold_warnings(holds_, runtime::real_clock{}.steady_ns(), to);
   });
-  hold_watch_ = std::make_unique<hold_watch>(dial_own_node(networks_), holds_);
+  symptoms_->add_source([this](const report_call& call, std::vector<wire::warning>& to) {
+    remote_reporter_->add_warnings(call, to);
+  });
+  hold_watch_ = std::make_unique<hold_watch>(dial_own_node(networks_), holds_,
+                                             with_.disk.directory->formats());
   provide_health(values);
   reports_.provide(std::string{wire::symptoms_report},
                    [this](const report_call& call) { return symptoms_->report(call); });

@@ -44,7 +44,7 @@
 #include "actors/node/system_memory.hpp"
 #include "actors/ops/health.hpp"
 #include "actors/ops/stall_watch.hpp"
-#include "actors/remote/remote_service.hpp"
+#include "actors/remote/service.hpp"
 #include "actors/transactions/transaction_watch.hpp"
 #include "config/config.hpp"
 #include "runtime/metrics.hpp"
@@ -139,7 +139,7 @@ class node_actors {
   retention_holds holds_;
   mirror_metrics mirror_metrics_;
   remote_board remote_board_;
-  std::unique_ptr<remote_service> remote_; ///< The pointer is null without [remote].
+  std::unique_ptr<remote::service> remote_; ///< The pointer is null without [remote].
   std::optional<remote_reporter> remote_reporter_;
   client_table clients_;
   std::unique_ptr<history::recorder> history_; ///< A node without a console keeps no history.

@@ -84,7 +84,7 @@ result<> note_copy_for_bucket(storage::disk& files, const storage::data_dir& dir
                               std::string& explanation) {
   if (!directory.copied())
     return {};
-  const auto noted = cluster::bucket_note{files, directory.path()}.mark_as_copy();
+  const auto noted = cluster::remote::bucket_note{files, directory.path()}.mark_as_copy();
   if (!noted)
     explanation = "cannot write the file bucket in " + directory.path() + ": " +
                   describe_error(noted.error());

@@ -11,8 +11,8 @@
 
 #include "actors/net/network_actor.hpp"
 #include "actors/node/choice.hpp"
-#include "actors/shard/ingestion_actor.hpp"
-#include "actors/shard/storage_actor.hpp"
+#include "actors/shard/shard_ingestion.hpp"
+#include "actors/shard/shard_storage.hpp"
 #include "config/config.hpp"
 #include "runtime/lane_scheduler.hpp"
 #include "runtime/memory_shares.hpp"

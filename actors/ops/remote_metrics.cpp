@@ -1,5 +1,7 @@
 #include "actors/ops/remote_metrics.hpp"
 
+#include <algorithm>
+
 #include "actors/ops/gauge_lines.hpp"
 
 namespace lance::actors {
@@ -64,7 +66,8 @@ std::string remote_metrics_text(const remote_board& board, std::uint64_t now_ns)
       "Time for which requests of one kind have failed without a success; 0 if they succeed.",
       report.failure ? report.failure->lasts_ms.value_or(0) / 1000 : 0);
   add("lance_remote_unreadable_segments",
-      "Segments whose objects a read has found missing or corrupted.", report.unreadable.size());
+      "Segments whose objects a listing or a read has found missing or corrupted.",
+      std::max<std::uint64_t>(report.unreadable.size(), report.missing_objects));
   add("lance_remote_kept_folders",
       "Folders that stay in the bucket until lnc remote give-up, on the leader of the metadata.",
       report.kept_folders);

@@ -1,23 +1,28 @@
-// All requests of a node pass this store, which notes their outcomes and bytes on the board.
+// Wraps a node's object store. Records outcomes and bytes for status and metrics, and logs failed
+// requests with a rate limit.
 #pragma once
 
+#include "actors/messages/event_limit.hpp"
 #include "actors/messages/remote_board.hpp"
 #include "cluster/remote/object_store.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
-class counted_store final : public cluster::object_store {
+class counted_store final : public cluster::remote::object_store {
  public:
-  /// `board` outlives the requests of `store`.
-  counted_store(cluster::object_store& store, remote_board& board) noexcept
-      : store_(store), board_(board) {}
+  /// `store` must complete no request after this object or `status` is destroyed.
+  counted_store(cluster::remote::object_store& store, remote_board& status) noexcept
+      : store_(store), status_(status) {}
 
-  void start(cluster::store_request request,
-             std::function<void(cluster::store_outcome)> done) override;
+  void start(cluster::remote::store_request request,
+             std::function<void(cluster::remote::store_outcome)> done) override;
 
  private:
-  cluster::object_store& store_;
-  remote_board& board_;
+  void log_failure(const cluster::remote::store_failure& failure, std::uint64_t now_ns);
+
+  cluster::remote::object_store& store_;
+  remote_board& status_;
+  event_limit log_limit_;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

@@ -18,21 +18,21 @@
 #include "runtime/types.hpp"
 #include "runtime/user_file.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
 namespace {
 
 constexpr std::size_t folder_copy_bytes = 256 * KiB;
 constexpr std::chrono::seconds folder_lock_time_max{10};
-/// An unfinished upload that has not changed for so long was left by a process that has crashed.
+/// Age at which an unfinished upload is considered the leftover of a crash.
 constexpr std::chrono::hours abandoned_upload_age{1};
 
-/// An object carries out one request.
+/// Executes one request.
 class folder_request {
  public:
-  folder_request(const std::string& root, const cluster::store_request& request,
-                 cluster::store_answer& answer, const cluster::stop_flag& stop)
-      : root_(root), path_(root + '/' + request.key), request_(request), answer_(answer),
+  folder_request(const std::string& root, const cluster::remote::store_request& request,
+                 cluster::remote::store_response& response, const runtime::stop_flag& stop)
+      : root_(root), path_(root + '/' + request.key), request_(request), response_(response),
         stop_(stop) {}
   folder_request(const folder_request&) = delete;
   ~folder_request() {
@@ -45,11 +45,11 @@ class folder_request {
     if (!folder_)
       return failed();
     switch (request_.verb) {
-    case cluster::store_verb::put:
+    case cluster::remote::store_verb::put:
       return put();
-    case cluster::store_verb::remove:
+    case cluster::remote::store_verb::remove:
       return remove();
-    case cluster::store_verb::list:
+    case cluster::remote::store_verb::list:
       return list();
     default:
       return read();
@@ -58,38 +58,38 @@ class folder_request {
 
  private:
   [[nodiscard]] store_result failed(int number = errno) const {
-    return store_fails(cluster::store_fault::refused, root_ + ": " + std::strerror(number),
+    return store_fails(cluster::remote::store_fault::refused, root_ + ": " + std::strerror(number),
                        "check that the folder of remote.url exists, has space, and that the node's "
                        "user may write to it");
   }
   static bool names_no_file(int number) { return number == ENOENT || number == ENOTDIR; }
 
-  static std::string etag_of(const struct stat& facts) {
-    return std::to_string(facts.st_ino) + '-' + std::to_string(facts.st_mtim.tv_sec) + '.' +
-           std::to_string(facts.st_mtim.tv_nsec);
+  static std::string etag_of(const struct stat& info) {
+    return std::to_string(info.st_ino) + '-' + std::to_string(info.st_mtim.tv_sec) + '.' +
+           std::to_string(info.st_mtim.tv_nsec);
   }
 
   store_result read() {
     const runtime::descriptor file{::open(path_.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
-    struct stat facts {};
-    if (file ? ::fstat(file.get(), &facts) != 0 : !names_no_file(errno))
+    struct stat info {};
+    if (file ? ::fstat(file.get(), &info) != 0 : !names_no_file(errno))
       return failed();
-    if (!S_ISREG(facts.st_mode))
-      return store_fails(cluster::store_fault::missing, root_ + " has no such file", {},
+    if (!S_ISREG(info.st_mode))
+      return store_fails(cluster::remote::store_fault::missing, root_ + " has no such file", {},
                          "NoSuchKey");
-    answer_.size = static_cast<std::uint64_t>(facts.st_size);
-    answer_.etag = etag_of(facts);
-    if (request_.verb == cluster::store_verb::head)
+    response_.size = static_cast<std::uint64_t>(info.st_size);
+    response_.etag = etag_of(info);
+    if (request_.verb == cluster::remote::store_verb::head)
       return {};
     const auto offset = request_.offset.value_or(0);
-    const auto length = request_.offset ? request_.length : answer_.size;
-    if (length > request_.length || offset > answer_.size || length > answer_.size - offset)
-      return store_fails(cluster::store_fault::wrong_answer,
-                         "the object has " + std::to_string(answer_.size) + " bytes, which is " +
+    const auto length = request_.offset ? request_.length : response_.size;
+    if (length > request_.length || offset > response_.size || length > response_.size - offset)
+      return store_fails(cluster::remote::store_fault::invalid_response,
+                         "the object has " + std::to_string(response_.size) + " bytes, which is " +
                              (request_.offset ? "too few for the range" : "too many"));
-    answer_.bytes.resize(length);
+    response_.bytes.resize(length);
     for (std::uint64_t done = 0; done < length;) {
-      const auto got = ::pread(file.get(), answer_.bytes.data() + done, length - done,
+      const auto got = ::pread(file.get(), response_.bytes.data() + done, length - done,
                                static_cast<off_t>(offset + done));
       if (got <= 0)
         return failed(got == 0 ? EIO : errno);
@@ -98,15 +98,16 @@ class folder_request {
     return {};
   }
 
-  // The lock orders conditions, renames and the removal of empty directories among all processes.
-  // A process that is paused while it holds the lock must not keep another one from stopping.
+  // Serializes precondition checks, renames and directory removals across processes. The lock is
+  // polled, so that a suspended holder cannot block this process's shutdown.
   store_result lock_folder() {
     const auto until = std::chrono::steady_clock::now() + folder_lock_time_max;
     while (::flock(folder_.get(), LOCK_EX | LOCK_NB) != 0) {
       if (errno != EWOULDBLOCK)
         return failed();
       if (stop_ || std::chrono::steady_clock::now() > until)
-        return store_fails(cluster::store_fault::unreachable, "another process locks " + root_);
+        return store_fails(cluster::remote::store_fault::unreachable,
+                           "another process locks " + root_);
       std::this_thread::sleep_for(std::chrono::milliseconds{1});
     }
     return {};
@@ -140,39 +141,39 @@ class folder_request {
         return failed(ECANCELED);
       part.resize(std::min<std::uint64_t>(folder_copy_bytes, content.size() - done));
       if (const auto got = content.read(done, part); !got)
-        return store_fails(cluster::store_fault::local,
+        return store_fails(cluster::remote::store_fault::local,
                            "the local file cannot be read: " + describe_error(got.error()));
       sum.add(part);
       if (const auto written = runtime::write_all(file.get(), part); !written)
         return failed(written.error().system);
     }
     if (content.md5 && *content.md5 != sum.finish())
-      return store_fails(cluster::store_fault::refused, "the content has another MD5", {},
+      return store_fails(cluster::remote::store_fault::refused, "the content has another MD5", {},
                          "BadDigest");
     // The kernel's own stamp is too coarse to tell two versions with the same inode apart.
     std::array<timespec, 2> times{};
     std::timespec_get(times.data(), TIME_UTC);
     times[1] = times[0];
-    struct stat facts {};
+    struct stat info {};
     if (::futimens(file.get(), times.data()) != 0 || ::fsync(file.get()) != 0 ||
-        ::fstat(file.get(), &facts) != 0)
+        ::fstat(file.get(), &info) != 0)
       return failed();
-    answer_.etag = etag_of(facts);
+    response_.etag = etag_of(info);
     return {};
   }
 
   store_result put() {
     if (auto ready = write_upload().and_then([this] { return lock_folder(); }); !ready)
       return ready;
-    struct stat facts {};
-    const bool exists = ::stat(path_.c_str(), &facts) == 0;
+    struct stat info {};
+    const bool exists = ::stat(path_.c_str(), &info) == 0;
     if (!exists && !names_no_file(errno))
       return failed();
     const auto& wanted = request_.condition;
     if ((wanted.absent && exists) ||
-        (!wanted.etag.empty() && (!exists || wanted.etag != etag_of(facts))))
-      return store_fails(cluster::store_fault::precondition, "the condition does not hold", {},
-                         "PreconditionFailed");
+        (!wanted.etag.empty() && (!exists || wanted.etag != etag_of(info))))
+      return store_fails(cluster::remote::store_fault::precondition, "the condition does not hold",
+                         {}, "PreconditionFailed");
     std::error_code flaw;
     std::filesystem::create_directories(path_.substr(0, path_.rfind('/')), flaw);
     if (flaw)
@@ -204,7 +205,7 @@ class folder_request {
     const auto& prefix = request_.query.prefix;
     auto listed = list_below(prefix.substr(0, prefix.rfind('/') + 1));
     if (!more_)
-      answer_.next_page.clear();
+      response_.next_page.clear();
     return listed;
   }
 
@@ -229,7 +230,7 @@ class folder_request {
       return failed(flaw.value());
     std::ranges::sort(keys);
     for (const auto& key : keys) {
-      more_ = answer_.objects.size() + answer_.folders.size() == query.entries_max;
+      more_ = response_.objects.size() + response_.folders.size() == query.entries_max;
       if (more_)
         break;
       if (auto added = key.ends_with('/') && !query.folders ? list_below(key) : add(key); !added)
@@ -239,23 +240,23 @@ class folder_request {
   }
 
   store_result add(const std::string& key) {
-    struct stat facts {};
+    struct stat info {};
     if (key.ends_with('/'))
-      answer_.folders.push_back(key);
-    else if (::fstatat(folder_.get(), key.c_str(), &facts, 0) == 0)
-      answer_.objects.push_back({key, static_cast<std::uint64_t>(facts.st_size),
-                                 static_cast<std::uint64_t>(facts.st_mtim.tv_sec) * 1000});
+      response_.folders.push_back(key);
+    else if (::fstatat(folder_.get(), key.c_str(), &info, 0) == 0)
+      response_.objects.push_back({key, static_cast<std::uint64_t>(info.st_size),
+                                   static_cast<std::uint64_t>(info.st_mtim.tv_sec) * 1000});
     else if (!names_no_file(errno))
       return failed();
-    answer_.next_page = key;
+    response_.next_page = key;
     return {};
   }
 
   const std::string& root_;
   const std::string path_;
-  const cluster::store_request& request_;
-  cluster::store_answer& answer_;
-  const cluster::stop_flag& stop_;
+  const cluster::remote::store_request& request_;
+  cluster::remote::store_response& response_;
+  const runtime::stop_flag& stop_;
   runtime::descriptor folder_;
   std::string unfinished_;
   bool more_ = false;
@@ -265,9 +266,10 @@ class folder_store final : public blocking_store {
  public:
   explicit folder_store(std::string root) : root_(std::move(root)) {}
 
-  store_result perform(const cluster::store_request& request, cluster::store_answer& answer,
-                       const cluster::stop_flag& stop) override {
-    return folder_request{root_, request, answer, stop}.run();
+  store_result perform(const cluster::remote::store_request& request,
+                       cluster::remote::store_response& response,
+                       const runtime::stop_flag& stop) override {
+    return folder_request{root_, request, response, stop}.run();
   }
 
  private:
@@ -280,4 +282,4 @@ std::unique_ptr<blocking_store> make_folder_store(std::string folder) {
   return std::make_unique<folder_store>(std::move(folder));
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

@@ -8,8 +8,8 @@
 
 #include "actors/remote/blocking_store.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
 [[nodiscard]] std::unique_ptr<blocking_store> make_folder_store(std::string folder);
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

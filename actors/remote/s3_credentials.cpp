@@ -7,20 +7,21 @@
 #include <nlohmann/json.hpp>
 
 #include "actors/remote/blocking_store.hpp"
-#include "actors/remote/s3_answers.hpp"
+#include "actors/remote/s3_responses.hpp"
 #include "config/bucket.hpp"
 #include "runtime/http_connection.hpp"
 #include "runtime/saved_text.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
 namespace {
 
 constexpr std::size_t keys_text_bytes_max = 64 * KiB;
-/// A source that fails is asked once a second while there are no keys, and else less often.
+/// Retry interval without valid credentials. With valid ones it is longer.
 constexpr std::uint64_t keys_retry_ns = s_in_ns;
 constexpr std::uint64_t early_renewal_gap_ns = 10 * s_in_ns;
-/// Keys of a file outlast its replacement. Keys that seem to have expired are left to the store.
+/// The minimum lifetime bridges the replacement of a credentials file, and lets the store decide
+/// about credentials that appear expired.
 constexpr std::int64_t keys_life_s_min = 10;
 constexpr std::int64_t keys_life_s_max = 12 * 3600;
 
@@ -39,22 +40,23 @@ std::string keys_variable(const char* name) {
   return std::string{runtime::plain_value(value == nullptr ? "" : value)};
 }
 
-/// An object asks the configured source once.
+/// Fetches credentials once from the configured source.
 class keys_fetch {
  public:
   template <class T>
   using outcome = tl::expected<T, std::string>;
 
   keys_fetch(const config::remote_section& remote, const runtime::clock& clock,
-             const cluster::stop_flag& stop)
+             const runtime::stop_flag& stop)
       : remote_(remote), clock_(clock), stop_(stop) {}
 
-  tl::expected<leased_keys, cluster::store_failure> run() {
+  tl::expected<leased_keys, cluster::remote::store_failure> run() {
     auto leased = fetch();
     if (leased && (!fits_a_header(leased->keys.id) || !fits_a_header(leased->keys.token)))
       leased = flaw("the access key or the session token has blanks or other than ASCII");
     if (!leased)
-      return store_fails(cluster::store_fault::local, "no credentials: " + leased.error(), remedy_);
+      return store_fails(cluster::remote::store_fault::local, "no credentials: " + leased.error(),
+                         remedy_);
     return *std::move(leased);
   }
 
@@ -169,7 +171,7 @@ class keys_fetch {
     return {};
   }
 
-  /// Returns the body of a successful answer.
+  /// Returns the body of a successful response.
   outcome<std::string> ask(const char* method, const std::string& url, const std::string& header,
                            const std::string& body = {}) {
     runtime::http_exchange exchange{.method = method,
@@ -183,7 +185,7 @@ class keys_fetch {
       std::ranges::copy(as_bytes(body).subspan(position, into.size()), into.begin());
       return true;
     };
-    // The path is left out, because that of a container is as good as its keys.
+    // Messages omit the path, because a container's credentials path is a secret.
     const auto service = url.substr(0, url.size() - config::path_of_url(url).size());
     if (const auto sent = connection_.perform(exchange, response_, stop_); !sent)
       return flaw(service + ": " + sent.error().sentence);
@@ -211,7 +213,7 @@ class keys_fetch {
     const auto end_s = seconds_of_iso_time(issued.expiration);
     if (issued.keys.id.empty() || issued.keys.secret.empty() || !end_s)
       return flaw("the answer of the service lacks AccessKeyId, SecretAccessKey or Expiration");
-    // The service's own clock tells the life of its keys best.
+    // Compute the lifetime by the service's clock, to be independent of clock skew.
     const auto now_s = seconds_of_http_date(response_.header("date"))
                            .value_or(static_cast<std::int64_t>(clock_.wall_ns() / s_in_ns));
     const auto life_ns =
@@ -222,7 +224,7 @@ class keys_fetch {
 
   const config::remote_section& remote_;
   const runtime::clock& clock_;
-  const cluster::stop_flag& stop_;
+  const runtime::stop_flag& stop_;
   runtime::http_connection connection_;
   runtime::http_response response_;
   std::string token_;
@@ -269,7 +271,7 @@ tl::expected<s3_keys, std::string> parse_keys_file(std::string_view text,
   return keys;
 }
 
-keys_outcome s3_credentials::current(const cluster::stop_flag& stop) {
+keys_outcome s3_credentials::current(const runtime::stop_flag& stop) {
   std::unique_lock lock{mutex_};
   renewed_.wait(lock, [&] { return !renewing_ || clock_.steady_ns() < end_ns_; });
   if (!renewing_ && clock_.steady_ns() >= renew_ns_) {
@@ -300,4 +302,4 @@ void s3_credentials::doubt() {
   renew_ns_ = std::min(renew_ns_, tried_ns_ + early_renewal_gap_ns);
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

@@ -1,6 +1,6 @@
-// The keys for the bucket come from the one source that remote.credentials names. The request that
-// finds them old renews them, and other requests use the old keys meanwhile. Only configured
-// addresses are asked, never through a proxy. No failure quotes a key, a token or a file.
+// Provides the credentials from the source in remote.credentials. The first request that finds them
+// due refreshes them, while others use the old ones. Only configured addresses are contacted, never
+// through a proxy. Error messages contain no key, token or file content.
 //
 // Any thread may call the functions.
 #pragma once
@@ -15,9 +15,9 @@
 #include "cluster/remote/object_store.hpp"
 #include "config/config.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
-using keys_outcome = tl::expected<s3_keys, cluster::store_failure>;
+using keys_outcome = tl::expected<s3_keys, cluster::remote::store_failure>;
 
 /// Reads AWS's credentials file. The profile `default` also has the lines before the first section,
 /// so that a file of TOML or of environment variables works too. The error is a phrase.
@@ -32,21 +32,21 @@ class s3_credentials {
 
   /// Blocks while it renews the keys, or while there are none and another thread fetches them. A
   /// failure has the fault `local`.
-  [[nodiscard]] keys_outcome current(const cluster::stop_flag& stop);
-  /// The store has rejected the keys, so they are renewed before their time.
+  [[nodiscard]] keys_outcome current(const runtime::stop_flag& stop);
+  /// Schedules an early refresh, because the store has rejected the credentials.
   void doubt();
 
  private:
   const config::remote_section remote_;
   const runtime::clock& clock_;
-  std::mutex mutex_; ///< The mutex guards all members below.
+  std::mutex mutex_; ///< Guards all members below.
   std::condition_variable renewed_;
   bool renewing_ = false;
   s3_keys keys_;
-  cluster::store_failure failure_; ///< The failure is that of the last renewal that failed.
+  cluster::remote::store_failure failure_; ///< Error of the last failed refresh.
   std::uint64_t tried_ns_ = 0;
   std::uint64_t renew_ns_ = 0;
   std::uint64_t end_ns_ = 0;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

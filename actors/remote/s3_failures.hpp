@@ -1,4 +1,4 @@
-// The functions turn what went wrong with a request to S3 into a failure with its remedy.
+// Maps S3 and transport errors to a store_failure with advice for the operator.
 #pragma once
 
 #include <cstdint>
@@ -9,15 +9,15 @@
 #include "config/config.hpp"
 #include "runtime/http_connection.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
-[[nodiscard]] cluster::store_failure failure_of_transport(const runtime::http_failure& failure,
-                                                          const std::string& origin);
+[[nodiscard]] cluster::remote::store_failure
+failure_of_transport(const runtime::http_failure& failure, const std::string& origin);
 
-/// The response has a status other than success. The failure quotes none of the keys.
-[[nodiscard]] cluster::store_failure failure_of_response(const cluster::store_request& request,
-                                                         const runtime::http_response& response,
-                                                         const config::remote_section& remote,
-                                                         const s3_keys& keys, std::int64_t now_s);
+/// Converts an unsuccessful response. Credentials are redacted from the result.
+[[nodiscard]] cluster::remote::store_failure
+failure_of_response(const cluster::remote::store_request& request,
+                    const runtime::http_response& response, const config::remote_section& remote,
+                    const s3_keys& keys, std::int64_t now_s);
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

@@ -6,7 +6,7 @@
 
 #include "runtime/secret.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
 std::string uri_encoded(std::string_view text, std::string_view kept) {
   constexpr std::string_view digits = "0123456789ABCDEF";
@@ -64,4 +64,4 @@ std::vector<std::string> signed_headers(s3_message message, const s3_keys& keys,
   return lines;
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
 struct s3_keys {
   std::string id{};
@@ -20,7 +20,7 @@ using s3_pairs = std::map<std::string, std::string>;
 
 struct s3_message {
   std::string method{};
-  std::string path{}; ///< The path begins with a slash, and is encoded.
+  std::string path{}; ///< URI-encoded, with a leading slash.
   s3_pairs query{};
   /// The names are in lower case. `host` and `x-amz-content-sha256` must be among them.
   s3_pairs headers{};
@@ -36,4 +36,4 @@ struct s3_message {
                                                       const std::string& region,
                                                       std::int64_t now_s);
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

@@ -6,7 +6,7 @@
 #include "runtime/background_thread.hpp"
 #include "runtime/log.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
 namespace {
 
@@ -18,9 +18,10 @@ constexpr std::size_t workers_of_a_class = 2;
 worker_pools::worker_pools(std::function<void()> wake)
     : wake_(std::move(wake)), work_{{{"remote-verify", workers_of_a_class, false},
                                      {"remote-prepare", workers_of_a_class, true}}},
-      requests_{{{"remote-load", requests_at_once(cluster::request_class::load), false},
-                 {"remote-upload", requests_at_once(cluster::request_class::upload), true},
-                 {"remote-control", requests_at_once(cluster::request_class::control), false}}} {}
+      requests_{
+          {{"remote-load", requests_at_once(cluster::remote::request_class::load), false},
+           {"remote-upload", requests_at_once(cluster::remote::request_class::upload), true},
+           {"remote-control", requests_at_once(cluster::remote::request_class::control), false}}} {}
 
 worker_pools::~worker_pools() {
   {
@@ -35,11 +36,11 @@ worker_pools::~worker_pools() {
     }
 }
 
-void worker_pools::submit(cluster::work_class kind, runtime::blocking_job& job) {
+void worker_pools::submit(runtime::work_class kind, runtime::blocking_job& job) {
   enqueue(work_[static_cast<std::size_t>(kind)], job);
 }
 
-void worker_pools::submit(cluster::request_class kind, runtime::blocking_job& job) {
+void worker_pools::submit(cluster::remote::request_class kind, runtime::blocking_job& job) {
   enqueue(requests_[static_cast<std::size_t>(kind)], job);
 }
 
@@ -111,4 +112,4 @@ void worker_pools::deliver() {
   }
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

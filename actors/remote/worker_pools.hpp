@@ -1,7 +1,7 @@
-// The pools run the blocking work and the requests of courses. Each class has threads of its own,
-// which start when all others of the class are busy, and then stay.
+// Thread pools for the blocking work and the store requests of tasks. Each class has its own
+// threads, which start on demand and stay until shutdown.
 //
-// All functions belong to the thread of the courses.
+// The scheduler's thread calls all functions.
 #pragma once
 
 #include <array>
@@ -15,17 +15,17 @@
 
 #include "cluster/remote/object_store.hpp"
 
-namespace lance::actors {
+namespace lance::actors::remote {
 
-class worker_pools final : public cluster::course_workers {
+class worker_pools final : public runtime::task_workers {
  public:
   /// A worker calls `wake` when deliver() has work.
   explicit worker_pools(std::function<void()> wake);
   /// Waits for the running jobs, and drops the others.
   ~worker_pools();
 
-  void submit(cluster::work_class kind, runtime::blocking_job& job) override;
-  void submit(cluster::request_class kind, runtime::blocking_job& job);
+  void submit(runtime::work_class kind, runtime::blocking_job& job) override;
+  void submit(cluster::remote::request_class kind, runtime::blocking_job& job);
   void withdraw(runtime::blocking_job& job) override;
   /// Calls finish() of the jobs that have run, and starts threads that the system refused earlier.
   void deliver();
@@ -46,7 +46,7 @@ class worker_pools final : public cluster::course_workers {
   void serve(pool& own);
 
   const std::function<void()> wake_;
-  std::mutex mutex_; ///< The mutex guards all members below.
+  std::mutex mutex_; ///< Guards all members below.
   std::array<pool, 2> work_;
   std::array<pool, 3> requests_;
   std::set<runtime::blocking_job*> running_;
@@ -55,4 +55,4 @@ class worker_pools final : public cluster::course_workers {
   bool closing_ = false;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::remote

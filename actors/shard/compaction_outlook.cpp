@@ -29,6 +29,8 @@ compaction_outlook plan_outlook(const shard_context& shard, shard_log& log) {
                   .urgent = shard.disk_low};
   found.plan = storage::plan_compaction(files.compacted_or_empty(), segments, closed, found.bounds,
                                         settings, now);
+  if (const auto wait_ns = found.plan.due_in_ns)
+    found.changes_in_ns = std::min(*wait_ns, found.changes_in_ns.value_or(never_ns));
   return found;
 }
 
@@ -46,8 +48,6 @@ std::optional<compaction_state> obstacle_to_pass(const shard_log& log) {
   const auto& failure = log.compaction->failure;
   if (failure && failure->state == compaction_state::corrupted && log.files->damage().size() > 0)
     return compaction_state::corrupted;
-  if (log.files->remote() != nullptr) // The remote part of a topic that was tiered goes first.
-    return compaction_state::grace;
   if (log.replica.copies_compacted())
     return compaction_state::replica;
   return std::nullopt;
@@ -66,6 +66,10 @@ compaction_outlook compaction_outlook_of(const shard_context& shard, shard_log& 
     found.state = compaction_state::grace;
     found.ages = {};
     found.changes_in_ns = until_ns - now_ns;
+    return found;
+  }
+  if (log.files->remote() != nullptr) { // A log has only one kind of front part at a time.
+    found.state = compaction_state::remote_segments;
     return found;
   }
   const auto& unstable = log.replica.visible().unstable;

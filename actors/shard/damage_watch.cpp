@@ -50,8 +50,7 @@ std::optional<scrub_target> scrub_target_from(const storage::log& log, batch_num
 } // namespace
 
 damage_watch::damage_watch(shard_context& shard)
-    : shard_(shard),
-      scrubber_(*this, shard.lane, shard.metrics, shard.options.storage, shard.options.direct) {}
+    : shard_(shard), scrubber_(*this, shard.host, shard.metrics, shard.options.storage) {}
 
 std::optional<scrub_target> damage_watch::closed_after(log_id log, batch_number after) {
   std::optional<scrub_target> best;

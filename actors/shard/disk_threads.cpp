@@ -1,28 +1,28 @@
 #include "actors/shard/disk_threads.hpp"
 
-#include "runtime/lane.hpp"
+#include "actors/shard/shard_host.hpp"
 
 namespace lance::actors {
 
 namespace {
 
-std::unique_ptr<runtime::blocking_thread> start_disk_thread(runtime::lane& lane,
-                                                            const runtime::blocking_options& how) {
-  return std::make_unique<runtime::blocking_thread>(
-      [](void* woken) { static_cast<runtime::lane*>(woken)->notify(); }, &lane, how);
+std::unique_ptr<runtime::polled_runner> start_disk_thread(storage_host& host,
+                                                          const runtime::blocking_options& how) {
+  return host.start_thread([](void* woken) { static_cast<storage_host*>(woken)->notify(); }, &host,
+                           how);
 }
 
 } // namespace
 
-disk_threads::disk_threads(runtime::lane& lane)
-    : lane_(lane), loading_(start_disk_thread(lane, {"lance-load", true})),
-      checking_(start_disk_thread(lane, {"lance-check", true})),
-      upkeep_(start_disk_thread(lane, {"lance-upkeep", true})) {}
+disk_threads::disk_threads(storage_host& host)
+    : host_(host), loading_(start_disk_thread(host, {"lance-load", true})),
+      checking_(start_disk_thread(host, {"lance-check", true})),
+      upkeep_(start_disk_thread(host, {"lance-upkeep", true})) {}
 
-runtime::blocking_thread* disk_threads::transfers() {
-  if (transfers_ == nullptr && lane_.ring() == nullptr)
-    transfers_ = start_disk_thread(lane_, {"lance-io"});
-  return transfers_.get();
+runtime::job_runner& disk_threads::transfers() {
+  if (transfers_ == nullptr)
+    transfers_ = start_disk_thread(host_, {"lance-io"});
+  return *transfers_;
 }
 
 bool disk_threads::deliver() {

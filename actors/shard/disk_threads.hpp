@@ -10,30 +10,28 @@
 #include "storage/disk/background_loads.hpp"
 #include "storage/disk/path_checks.hpp"
 
-namespace lance::runtime {
-class lane;
-}
-
 namespace lance::actors {
+
+class storage_host;
 
 class disk_threads {
   // The threads are made before the members that use them.
-  runtime::lane& lane_;
-  std::unique_ptr<runtime::blocking_thread> loading_;
-  std::unique_ptr<runtime::blocking_thread> checking_;
-  std::unique_ptr<runtime::blocking_thread> upkeep_;
-  std::unique_ptr<runtime::blocking_thread> transfers_;
+  storage_host& host_;
+  std::unique_ptr<runtime::polled_runner> loading_;
+  std::unique_ptr<runtime::polled_runner> checking_;
+  std::unique_ptr<runtime::polled_runner> upkeep_;
+  std::unique_ptr<runtime::polled_runner> transfers_;
 
  public:
-  explicit disk_threads(runtime::lane& lane);
+  explicit disk_threads(storage_host& host);
   ~disk_threads() { join(); }
   disk_threads(const disk_threads&) = delete;
   disk_threads& operator=(const disk_threads&) = delete;
 
   /// See storage::log_environment::upkeep.
   [[nodiscard]] runtime::job_runner& upkeep() noexcept { return *upkeep_; }
-  /// Returns the thread that writes and reads the files of logs, or null if the lane has a ring.
-  [[nodiscard]] runtime::blocking_thread* transfers();
+  /// Returns the thread that writes and reads the files of logs on a lane without a ring.
+  [[nodiscard]] runtime::job_runner& transfers();
 
   [[nodiscard]] bool has_work() const noexcept {
     return loading_->ready() || checking_->ready() || upkeep_->ready() || checks.is_due() ||

@@ -59,7 +59,7 @@ result<> fetcher::find_start(data_fetch& wanted, storage::log& log, const visibl
   if (!wanted.record)
     return {};
   const auto found = offset_of(*wanted.record, log, visible);
-  wanted.start = lacks_piece(found) ? log.remote()->missing().row.facts.first_offset
+  wanted.start = lacks_piece(found) ? log.remote()->missing().metadata.facts.first_offset
                                     : found.value_or(byte_offset{~std::uint64_t{0}});
   return found ? result<>{} : tl::unexpected(found.error());
 }
@@ -280,7 +280,7 @@ void fetcher::look_up(const position_lookup& wanted) {
   case wire::lookup_kind::term_end:
     return look_up_term_end(wanted.term_end);
   case wire::lookup_kind::newest_record:
-    return look_up_newest_record();
+    return look_up_newest_record(record_number{value});
   case wire::lookup_kind::deletions:
     answer.next = byte_offset{wanted.deletions};
     answer.start_record = committed_.record;
@@ -319,7 +319,7 @@ void fetcher::look_up_local_start() {
 
 void fetcher::look_up_row(const position_lookup& wanted) {
   auto& answer = *reply_;
-  const auto& row = log_->remote()->missing().row;
+  const auto& row = log_->remote()->missing().metadata;
   const bool is_last = wanted.kind == wire::lookup_kind::near_record &&
                        wanted.value + 1 == row.facts.end_record.value;
   answer.next = std::max(row.facts.first_offset, visible_.begin);
@@ -343,23 +343,29 @@ void fetcher::look_up_term_end(batch_number term_end) {
   end(true);
 }
 
-void fetcher::look_up_newest_record() {
+void fetcher::look_up_newest_record(record_number from) {
   auto& answer = *reply_;
   answer.next = visible_.end;
   answer.start_record = visible_.records;
   answer.range_end = {};
   const auto first_readable = visible_.readable_from(*log_, byte_offset{});
-  if (first_readable >= visible_.end)
+  const bool skips = from > visible_.first_of(*log_);
+  from = skips ? visible_.readable_from(*log_, from) : visible_.first;
+  if (first_readable >= visible_.end || (skips && from >= visible_.records))
     return end(true);
-  // A remote part passes over deleted records itself, and its first batch would need a load.
-  const auto oldest = is_remote(first_readable, *log_)
+  // A remote part passes over hidden records itself, and its first batch would need a load.
+  auto* const part = is_remote(first_readable, *log_) ? log_->remote() : nullptr;
+  const auto oldest = part != nullptr && (!skips || from < part->border().record)
                           ? storage::located_batch{log_->first_number(), {}}
-                          : log_->find_offset(first_readable);
+                      : skips ? log_->find_record(from)
+                              : log_->find_offset(first_readable);
   if (oldest ? oldest->number >= visible_.next : is_final_gap(oldest.error(), *log_))
     return end(true);
   if (!oldest)
     return end(false, oldest.error().code);
-  const auto found = log_->find_newest_records(oldest->number, visible_.next);
+  const auto found = part != nullptr
+                         ? part->find_newest_from(from, oldest->number, visible_.next, log_->now())
+                         : log_->find_newest_records(oldest->number, visible_.next);
   if (!found)
     return end(false, found.error().code);
   answer.next = found->first.entry.offset;
@@ -416,7 +422,7 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
   auto end = begin;
   reply_->start_record = std::max(found->entry.first_record, visible_.first);
   const auto in_term = reply_->records.in_term = found->entry.in_term;
-  auto in = piece != nullptr ? storage::pinned_piece::as_segment(piece) : nullptr;
+  auto in = piece != nullptr ? storage::remote::pinned_chunk::as_segment(piece) : nullptr;
   while (entries_.size() < batches_max) {
     const auto& entry = found->entry;
     if (entry.in_term != in_term && wanted.formats) // a reply tells one term

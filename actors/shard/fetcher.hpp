@@ -102,7 +102,7 @@ class fetcher final : public storage::read_operation {
   /// Answers a lookup whose piece is missing with the first batch of that segment.
   void look_up_row(const position_lookup& wanted);
   void look_up_term_end(batch_number term_end);
-  void look_up_newest_record();
+  void look_up_newest_record(record_number from);
   result<plan> plan_bytes();
   result<plan> plan_batches();
   result<plan> plan_segments(byte_offset from);

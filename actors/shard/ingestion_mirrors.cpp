@@ -1,11 +1,12 @@
-// This part of ingestion_actor serves mirrored logs: it decides who may append to them, and answers
+// This part of shard_ingestion serves mirrored logs: it decides who may append to them, and answers
 // MirrorLog. The rules are in cluster/mirror, and mirror_requests keeps what waits.
 #include <algorithm>
 #include <utility>
 
 #include "actors/messages/mirrored_logs.hpp"
 #include "actors/messages/replies.hpp"
-#include "actors/shard/ingestion_actor.hpp"
+#include "actors/messages/start_messages.hpp"
+#include "actors/shard/shard_ingestion.hpp"
 #include "cluster/mirror/fetch_course.hpp"
 #include "cluster/mirror/mirror_frames.hpp"
 #include "runtime/log.hpp"
@@ -33,14 +34,14 @@ wire::mirror_log_state mirror_state_of(const storage::appender& log, term in_ter
 
 } // namespace
 
-void ingestion_actor::see_mirrors(mirrors_seen what) {
+void shard_ingestion::see_mirrors(mirrors_seen what) {
   mirrors_.seen = std::move(what);
   for (auto& [id, slot] : logs_)
     follow_mirror_row(slot);
 }
 
 // A node that has started may have a row from before a return, which says that the topic is own.
-void ingestion_actor::follow_mirror_row(log_slot& slot) {
+void shard_ingestion::follow_mirror_row(log_slot& slot) {
   const auto log = slot.appender.log();
   const auto* row = find_mirrored(mirrors_.seen.view.get(), log).row;
   slot.refuses_clients = row != nullptr && (!row->stores_writes() ||
@@ -54,20 +55,20 @@ void ingestion_actor::follow_mirror_row(log_slot& slot) {
     checks_.forget_log(log);
 }
 
-bool ingestion_actor::is_open_for_mirror(const log_slot& slot) const {
+bool shard_ingestion::is_open_for_mirror(const log_slot& slot) const {
   const auto found = mirrors_.logs.find(slot.appender.log());
   return found != mirrors_.logs.end() && found->second.permit.is_open(slot.led_in);
 }
 
 // A log without other replicas keeps its term when it is opened again, so its permit ends here.
-void ingestion_actor::forget_mirrored(const log_slot& slot, errc why) {
+void shard_ingestion::forget_mirrored(const log_slot& slot, errc why) {
   const auto log = slot.appender.log();
   mirrors_.requests.fail_log(log, why);
   if (const auto found = mirrors_.logs.find(log); found != mirrors_.logs.end())
     found->second.permit.seal(slot.led_in, 0);
 }
 
-std::uint64_t ingestion_actor::judge_mirrored_gap(const log_slot& slot, const incoming_batch& batch,
+std::uint64_t shard_ingestion::judge_mirrored_gap(const log_slot& slot, const incoming_batch& batch,
                                                   storage::producer_judgement& judged) const {
   const auto [row, partition] = find_mirrored(mirrors_.seen.view.get(), batch.log);
   const auto& producers = slot.appender.producers();
@@ -78,10 +79,10 @@ std::uint64_t ingestion_actor::judge_mirrored_gap(const log_slot& slot, const in
   return cluster::sequence_jump(row, partition, producers, batch.producer).value_or(0);
 }
 
-void ingestion_actor::report_jump(const incoming_batch& batch, std::uint64_t sequences) {
+void shard_ingestion::report_jump(const incoming_batch& batch, std::uint64_t sequences) {
   const auto mirrored = mirrors_.seen.view->find(batch.log);
   mirrors_.seen.view->board()->add_jump(mirrored.row->name, sequences);
-  if (const auto permit = mirrors_.jump_lines.take(home_lane().time().steady_ns()))
+  if (const auto permit = mirrors_.jump_lines.take(host_.clock().steady_ns()))
     runtime::log(runtime::log_level::warning, "mirror_sequence_jumped",
                  {{"topic", mirrored.row->name},
                   {"partition", mirrored.partition},
@@ -90,7 +91,7 @@ void ingestion_actor::report_jump(const incoming_batch& batch, std::uint64_t seq
                   {"suppressed", permit->held_back}});
 }
 
-void ingestion_actor::take_mirror_request(const control_request& request) {
+void shard_ingestion::take_mirror_request(const control_request& request) {
   const auto asked = wire::decode_mirror_call<wire::mirror_log_request>(request.payload);
   if (!asked)
     return answer_mirror_request({request.from, log_id{}, fail(errc::invalid_request)});
@@ -109,7 +110,7 @@ void ingestion_actor::take_mirror_request(const control_request& request) {
   touch(*slot);
   if (!carried)
     return answer_mirror_request({request.from, asked->log, tl::unexpected{carried.error()}});
-  const auto now_ns = home_lane().time().steady_ns();
+  const auto now_ns = host_.clock().steady_ns();
   const auto age_ns = static_cast<std::uint64_t>(std::max<std::int64_t>(asked->offset, 0));
   mirrors_.requests.add(cookie,
                         {request.from, *asked, now_ns - std::min(age_ns, now_ns),
@@ -117,7 +118,7 @@ void ingestion_actor::take_mirror_request(const control_request& request) {
                         now_ns);
 }
 
-result<> ingestion_actor::carry_out(log_slot& slot, const wire::mirror_log_request& asked,
+result<> shard_ingestion::carry_out(log_slot& slot, const wire::mirror_log_request& asked,
                                     std::uint64_t cookie) {
   using verb = wire::mirror_log_verb;
   switch (asked.verb) {
@@ -127,7 +128,7 @@ result<> ingestion_actor::carry_out(log_slot& slot, const wire::mirror_log_reque
     return mirrors_.logs[asked.log].permit.open(asked.in_term, slot.led_in, asked.revision);
   case verb::seal:
     mirrors_.logs[asked.log].permit.seal(slot.led_in, asked.revision);
-    send(routes_.storage, confirm_leadership{asked.log, cookie});
+    host_.send(routes_.storage, confirm_leadership{asked.log, cookie});
     break;
   case verb::trim:
     return trim_mirrored(slot, asked, cookie);
@@ -139,7 +140,7 @@ result<> ingestion_actor::carry_out(log_slot& slot, const wire::mirror_log_reque
 }
 
 // A log has one uncommitted deletion at most: see storage::deleted_records::kept.
-result<> ingestion_actor::trim_mirrored(log_slot& slot, const wire::mirror_log_request& asked,
+result<> shard_ingestion::trim_mirrored(log_slot& slot, const wire::mirror_log_request& asked,
                                         std::uint64_t cookie) {
   if (!is_open_for_mirror(slot))
     return fail(errc::fenced);
@@ -152,7 +153,7 @@ result<> ingestion_actor::trim_mirrored(log_slot& slot, const wire::mirror_log_r
   auto& known = mirrors_.logs[asked.log];
   if (slot.held || known.trim_cookie != 0)
     return fail(slot.held ? errc::not_leader : errc::throttled);
-  const auto now = storage::now_of(home_lane().time());
+  const auto now = storage::now_of(host_.clock());
   storage::append_request request;
   request.wall_ns = now.wall_ns;
   request.elapsed_ns = now.elapsed_ns;
@@ -163,18 +164,20 @@ result<> ingestion_actor::trim_mirrored(log_slot& slot, const wire::mirror_log_r
     return fail(appended_at.error().code == errc::exhausted ? errc::throttled
                                                             : appended_at.error().code);
   known.trim_cookie = cookie;
+  if (const auto newest = producers.deleted().last(); !newest.empty())
+    host_.send(routes_.storage, mirror_trimmed{asked.log, slot.led_in, newest.front().before});
   note_appended(slot);
   return {};
 }
 
-void ingestion_actor::take_commit(const appended& what) {
+void shard_ingestion::take_commit(const appended& what) {
   mirrors_.requests.committed(what.cookie, what.done ? result<>{} : fail(what.refusal));
   if (const auto found = mirrors_.logs.find(what.log);
       what.done && found != mirrors_.logs.end() && found->second.trim_cookie <= what.cookie)
     found->second.trim_cookie = 0;
 }
 
-bool ingestion_actor::may_answer(const mirror_requests::request& what) const {
+bool shard_ingestion::may_answer(const mirror_requests::request& what) const {
   const auto* row = find_mirrored(mirrors_.seen.view.get(), what.asked.log).row;
   if (what.asked.verb == wire::mirror_log_verb::seal)
     return row != nullptr && row->revision >= what.asked.revision;
@@ -187,17 +190,17 @@ bool ingestion_actor::may_answer(const mirror_requests::request& what) const {
          cluster::has_reached_source(progress->is_fetching, progress->complete_ns, what.asked_ns);
 }
 
-void ingestion_actor::answer_mirror_requests() {
+void shard_ingestion::answer_mirror_requests() {
   auto& requests = mirrors_.requests;
-  if (const auto now_ns = home_lane().time().steady_ns(); requests.due_ns() <= now_ns)
+  if (const auto now_ns = host_.clock().steady_ns(); requests.due_ns() <= now_ns)
     for (const auto& each :
          requests.take_answers(now_ns, [this](const auto& what) { return may_answer(what); }))
       answer_mirror_request(each);
   if (!requests.empty() && requests.due_ns() < (deadline_ns == 0 ? never_ns : deadline_ns))
-    home_lane().arm(*this, requests.due_ns());
+    host_.arm(*this, requests.due_ns());
 }
 
-void ingestion_actor::answer_mirror_request(const mirror_requests::answer& what) {
+void shard_ingestion::answer_mirror_request(const mirror_requests::answer& what) {
   control_reply reply;
   reply.to = what.to;
   if (what.state) {
@@ -209,7 +212,7 @@ void ingestion_actor::answer_mirror_request(const mirror_requests::answer& what)
     reply.code = wire::command::error_response;
     reply.payload.assign(bytes.begin(), bytes.end());
   }
-  send(routes_.networks[what.to.network], std::move(reply));
+  host_.send(routes_.networks[what.to.network], std::move(reply));
 }
 
 } // namespace lance::actors

@@ -1,17 +1,17 @@
-// The part of ingestion_actor that takes transactional batches and markers. The producer table
+// The part of shard_ingestion that takes transactional batches and markers. The producer table
 // judges them, joining_batches keeps those that wait, and transaction_checks finds lost markers.
 #include <algorithm>
 #include <utility>
 
 #include "actors/messages/replies.hpp"
 #include "actors/shard/active_producers.hpp"
-#include "actors/shard/ingestion_actor.hpp"
+#include "actors/shard/shard_ingestion.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
 
 namespace lance::actors {
 
-bool ingestion_actor::take_transactional(log_slot& slot, const incoming_batch& batch,
+bool shard_ingestion::take_transactional(log_slot& slot, const incoming_batch& batch,
                                          std::span<const byte_view> payload,
                                          const storage::moment& now) {
   // The sender has heard of the finished upgrade before this node, and retries.
@@ -27,12 +27,12 @@ bool ingestion_actor::take_transactional(log_slot& slot, const incoming_batch& b
   const auto limit =
       options_.storage.producer_bytes_max / 16; // The limit is 1/128 of the node's memory.
   if (admitted == admission::needs_join &&
-      !joining_.add(batch, payload, home_lane().time().steady_ns(), limit))
+      !joining_.add(batch, payload, host_.clock().steady_ns(), limit))
     refuse(batch.from, batch.log, errc::transaction_busy);
   return admitted != admission::blocked;
 }
 
-ingestion_actor::admission ingestion_actor::append_in_transaction(
+shard_ingestion::admission shard_ingestion::append_in_transaction(
     log_slot& slot, incoming_batch batch, std::span<const byte_view> payload,
     std::optional<std::uint32_t> joined, const storage::moment& now) {
   if (slot.held) { // An earlier batch may have been refused, and its gap is not the producer's.
@@ -58,7 +58,7 @@ ingestion_actor::admission ingestion_actor::append_in_transaction(
     return admission::done;
   }
   if (judged.need == storage::transaction_need::check)
-    checks_.check_now(key, home_lane().time().steady_ns());
+    checks_.check_now(key, host_.clock().steady_ns());
   // In the older protocol the next transaction has the same epoch. If the marker of an inherited
   // transaction is lost, only the coordinator can tell that this batch does not belong to it.
   if (judged.need != storage::transaction_need::nothing || (!joined && !checks_.has_joined(key)))
@@ -69,14 +69,14 @@ ingestion_actor::admission ingestion_actor::append_in_transaction(
   if (!append(slot, batch, payload, now))
     return admission::blocked;
   if (joined && slot.appender.next_number() != place)
-    checks_.joined(key, {batch.producer.epoch, judged.number}, home_lane().time().steady_ns());
+    checks_.joined(key, {batch.producer.epoch, judged.number}, host_.clock().steady_ns());
   return admission::done;
 }
 
 // A marker is appended also where no transaction is open, and passes the batches that wait: it
 // fences a batch whose join is under way. A full disk does not stop it, because readers wait for
 // it.
-bool ingestion_actor::append_marker(log_slot& slot, incoming_batch batch,
+bool shard_ingestion::append_marker(log_slot& slot, incoming_batch batch,
                                     std::span<const byte_view> payload,
                                     const storage::moment& now) {
   const partition_producer key{batch.log, batch.producer.producer};
@@ -89,7 +89,7 @@ bool ingestion_actor::append_marker(log_slot& slot, incoming_batch batch,
   // The outcome of a later transaction must not become that of one whose marker is lost.
   if (const auto open = slot.appender.producers().transaction_of(key.producer);
       open && open->number != number) {
-    checks_.check_now(key, home_lane().time().steady_ns());
+    checks_.check_now(key, host_.clock().steady_ns());
     refuse(batch.from, batch.log, errc::transaction_busy);
     return true;
   }
@@ -104,8 +104,8 @@ bool ingestion_actor::append_marker(log_slot& slot, incoming_batch batch,
   return is_taken;
 }
 
-void ingestion_actor::append_joined() {
-  const auto now = storage::now_of(home_lane().time());
+void shard_ingestion::append_joined() {
+  const auto now = storage::now_of(host_.clock());
   while (const auto* held = joining_.next()) {
     const auto& batch = held->batch;
     const byte_view payload{held->payload};
@@ -120,33 +120,33 @@ void ingestion_actor::append_joined() {
     if (admitted == admission::done)
       joining_.pop();
     else if (admitted == admission::needs_join)
-      joining_.ask_again(home_lane().time().steady_ns());
+      joining_.ask_again(host_.clock().steady_ns());
   }
 }
 
-void ingestion_actor::watch_inherited(const log_slot& slot) {
+void shard_ingestion::watch_inherited(const log_slot& slot) {
   for (const auto& open : slot.appender.producers().transactions())
     checks_.inherited({slot.appender.log(), open.producer}, {open.epoch, open.number},
-                      home_lane().time().steady_ns());
+                      host_.clock().steady_ns());
 }
 
-void ingestion_actor::call_coordinators() {
-  const auto& clock = home_lane().time();
+void shard_ingestion::call_coordinators() {
+  const auto& clock = host_.clock();
   if (const auto now_ns = clock.steady_ns(); calls_due_ns() <= now_ns) {
-    node_calls calls{caf::actor_cast<caf::actor>(this), {}};
+    node_calls calls{host_.address(), {}};
     joining_.tick(now_ns, calls.list);
     checks_.tick(now_ns, static_cast<std::int64_t>(clock.wall_ns() / ms_in_ns), calls.list);
     if (!calls.list.empty())
-      send(routes_.networks.back(), std::move(calls));
+      host_.send(routes_.networks.back(), std::move(calls));
     append_joined(); // Batches may have waited for too long.
   }
   // A timer that expires too early is set again then, which keeps the lane's heap small.
   if (const auto due_ns = calls_due_ns(); due_ns < (deadline_ns == 0 ? never_ns : deadline_ns))
-    home_lane().arm(*this, due_ns);
+    host_.arm(*this, due_ns);
 }
 
-void ingestion_actor::take_answers(const node_answers& answers) {
-  const auto now_ns = home_lane().time().steady_ns();
+void shard_ingestion::take_answers(const node_answers& answers) {
+  const auto now_ns = host_.clock().steady_ns();
   for (const auto& each : answers.list) {
     joining_.answered(each, now_ns);
     const auto missing = checks_.answered(each, now_ns);
@@ -161,7 +161,7 @@ void ingestion_actor::take_answers(const node_answers& answers) {
   }
 }
 
-void ingestion_actor::describe_producers(const control_request& request) {
+void shard_ingestion::describe_producers(const control_request& request) {
   const auto wanted = wire::from_bytes<wire::describe_producers_request>(request.payload);
   const auto log = wanted ? wanted->log : log_id{};
   control_reply reply;
@@ -169,7 +169,7 @@ void ingestion_actor::describe_producers(const control_request& request) {
   if (const auto* slot = wanted ? finder_.find(log) : nullptr) {
     reply.code = wire::command::transaction_reply;
     reply.payload = wire::to_bytes(
-        active_producers(slot->appender.producers(), storage::now_of(home_lane().time())));
+        active_producers(slot->appender.producers(), storage::now_of(host_.clock())));
   } else {
     const auto absent = absent_.find(log.value);
     const auto why = absent == absent_.end() ? errc::topic_not_found : absent->second.why;
@@ -178,7 +178,7 @@ void ingestion_actor::describe_producers(const control_request& request) {
     reply.code = wire::command::error_response;
     reply.payload.assign(bytes.begin(), bytes.end());
   }
-  send(routes_.networks[request.from.network], std::move(reply));
+  host_.send(routes_.networks[request.from.network], std::move(reply));
 }
 
 } // namespace lance::actors

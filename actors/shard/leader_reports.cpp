@@ -18,6 +18,18 @@ bool is_idle(const shard_log& log) {
          });
 }
 
+// Limits a proposed log start to whole committed segments. No replica could reach a start inside a
+// segment, and compaction would wait for that deletion.
+batch_number committed_start(const storage::log& files, batch_number wanted,
+                             batch_number committed_end) {
+  if (wanted <= committed_end)
+    return wanted;
+  for (auto at = files.segment_count(); at > 0; --at)
+    if (const auto first = files.segment_at(at - 1).id.first; first <= committed_end)
+      return first;
+  return {};
+}
+
 bool knows_modes(const shard_context& shard) {
   return shard.home.formats().level() >= runtime::acknowledging_level;
 }
@@ -122,9 +134,9 @@ wire::log_report leader_reports::describe(shard_log& log) const {
   report.end = log.replica.visible().end;
   if (knows_modes(shard_))
     report.mode = log.config.group.mode;
-  const auto wanted = std::max(log.retention.wanted_start, log.retention.deleted_start);
+  const auto wanted = log.start.proposed();
   if (log.files != nullptr && wanted > log.files->first_number())
-    report.drop_before = std::min(wanted, entries.committed_end);
+    report.drop_before = committed_start(*log.files, wanted, entries.committed_end);
   const auto& members = entries.members.before(entries.committed_end).members;
   report.voters = members.voters;
   report.learners = members.learners;
@@ -142,7 +154,7 @@ void leader_reports::add_lag(shard_log& log, lag& most) const {
   if (log.files == nullptr)
     return;
   auto& files = *log.files;
-  const auto present = storage::now_of(shard_.lane.time());
+  const auto present = storage::now_of(shard_.clock);
   for (const auto& each : log.replica.core().followers()) {
     if (each.durable_end >= files.durable_next())
       continue;

@@ -1,7 +1,6 @@
 #include "actors/shard/log_compaction.hpp"
 
 #include <algorithm>
-#include <random>
 #include <string_view>
 #include <utility>
 
@@ -42,8 +41,7 @@ log_compaction::log_compaction(shard_context& shard) : shard_(shard) {}
 log_compaction::~log_compaction() = default;
 
 void log_compaction::start(std::function<void()> waker) {
-  if (shard_.options.compaction != nullptr)
-    thread_.emplace(*shard_.options.compaction, std::move(waker));
+  thread_ = shard_.host.join_compaction(std::move(waker));
 }
 
 // -- changes ---------------------------------------------------------------------------------
@@ -55,7 +53,6 @@ void log_compaction::configure(shard_log& log) {
   cancel(log);
   if (!settings)
     return forget(log);
-  LANCE_CHECK(thread_.has_value(), log.id.value);
   if (!log.compaction)
     log.compaction = std::make_unique<compacted_log>();
   const bool empty =
@@ -202,9 +199,8 @@ void log_compaction::begin_next_pass() {
   // Only a switch frees space, so on a full disk an output takes no second large input.
   if (shard_.disk_full)
     input.file_bytes = std::min(input.file_bytes, storage::min_roll_bytes);
-  std::random_device random;
   for (auto& word : input.seed)
-    word = std::uniform_int_distribution<std::uint64_t>{}(random);
+    word = shard_.host.random_seed();
   pass_ = std::make_unique<running_pass>(shard_, log, *thread_, std::move(input));
 }
 

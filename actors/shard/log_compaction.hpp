@@ -11,11 +11,10 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <set>
 #include <utility>
 
-#include "actors/compaction/compaction_thread.hpp"
+#include "actors/compaction/compaction_client.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "runtime/result.hpp"
 #include "wire/compaction_status.hpp"
@@ -69,7 +68,7 @@ class log_compaction {
   std::set<std::pair<std::uint64_t, log_id>> due_;
   std::deque<log_id> queue_; // Each open log has at most one entry.
   std::unique_ptr<running_pass> pass_;
-  std::optional<compaction_thread::client> thread_; // The client ends before the pass that it runs.
+  std::unique_ptr<compaction_client> thread_; // The client ends before the pass that it runs.
   bool wants_turn_ = false;
   event_limit pass_events_;
   event_limit failure_events_;

@@ -7,6 +7,7 @@
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
 #include "actors/shard/log_replica.hpp"
+#include "actors/shard/log_tiering.hpp"
 #include "actors/shard/replica_placement.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/log.hpp"
@@ -85,6 +86,25 @@ bool log_replica::leave() {
     return false;
   left_in_ = leads_->in_term;
   hand_over(*to);
+  return true;
+}
+
+// A handover holds the producers, so one that fails is not repeated at once.
+bool log_replica::hand_over_for_bucket(std::uint64_t now_ns) {
+  constexpr std::uint64_t attempt_interval_ns = 10 * s_in_ns;
+  if (!leads_ || leads_->handover || now_ns < leads_->since_ns + attempt_interval_ns)
+    return false;
+  auto able = candidates();
+  std::erase_if(able, [&](const candidate& each) {
+    return !shard_.tiering->failover().is_successor(each.node) ||
+           shard_.pace.is_busy(each.node, now_ns);
+  });
+  const auto to = most_complete(able);
+  if (!to)
+    return false;
+  leads_->since_ns = now_ns;
+  hand_over(*to);
+  shard_.changed(log_);
   return true;
 }
 
@@ -224,6 +244,12 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
   const auto takes_replica = [&](node_id node) {
     return internal || shard_.pace.may_add(node, now_ns);
   };
+  // A replica that is to be removed has to hand over even to a node without the bucket.
+  const auto takes_lead = [&](node_id node) {
+    const bool lacks_bucket = log_.needs_bucket() && shard_.tiering->failover().avoids(node) &&
+                              std::ranges::count(placed.wanted, shard_.options.groups.self) > 0;
+    return leads_->wished || (!lacks_bucket && !shard_.pace.is_busy(node, now_ns));
+  };
   const auto least_ns =
       least_term_ns(is_group_log(log_.id), shard_.options.groups.self, placed.wanted, placed.mute);
   const auto next = next_placement_step(
@@ -238,8 +264,7 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
        .long_away = core().demotion_due(shard_.now()),
        .may_hand_over = now_ns - leads_->since_ns > least_ns,
        .takes_replica = std::cref(takes_replica), // A copy would allocate at each check.
-       .takes_lead =
-           [&](node_id node) { return leads_->wished || !shard_.pace.is_busy(node, now_ns); }});
+       .takes_lead = std::cref(takes_lead)});
   if (const auto* change = std::get_if<cluster::member_step>(&next)) {
     if (!replica_->change_members(shard_.now(), change->step, change->node))
       return;

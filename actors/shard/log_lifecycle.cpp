@@ -106,7 +106,7 @@ log_lifecycle::~log_lifecycle() = default;
 
 void log_lifecycle::start(void (*waker)(void*), void* context) {
   openings_ = std::make_unique<openings>(static_cast<opening_host&>(*this), shard_.home,
-                                         shard_.environment, shard_.lane.helper(), waker, context);
+                                         shard_.environment, shard_.host, waker, context);
 }
 
 // -- opening ---------------------------------------------------------------------------------
@@ -119,6 +119,7 @@ void log_lifecycle::open(const open_log& wanted) {
   if (auto* log = shard_.find(wanted.policy.log)) {
     shard_.upkeep->change_kept_groups(*log, wanted.kept);
     shard_.upkeep->change_retention(*log, wanted.policy.retention);
+    shard_.upkeep->change_tiering(*log, wanted.policy.remote);
     log->replica.configure(wanted);
     shard_.compaction->configure(*log);
     shard_.copied_segments.forget(*log); // The log gets its timer again when it is settled.
@@ -158,6 +159,8 @@ cluster::replica_identity log_lifecycle::identity_of(const open_log& wanted) con
   who.left_others = who.unshared_past && home.once_shared();
   who.start = wanted.group.start;
   who.from_bucket = wanted.group.from_bucket;
+  who.reached_offset = wanted.group.reached_offset;
+  who.reached_record = wanted.group.reached_record;
   return who;
 }
 

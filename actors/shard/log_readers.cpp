@@ -383,7 +383,7 @@ bool log_readers::delete_records(shard_log& log, read_request request) {
     if (shard_.now_ns() - request.received_ns > patience_ns)
       return refuse(request, has_space ? errc::throttled : errc::read_only);
     if (has_space || log.files->state() == storage::log_state::no_space)
-      log.replica.delete_records(before);
+      log.replica.delete_records(before, start_reason::delete_records);
     if (!has_space) // The control batch may need the blocks of these segments.
       (void)shard_.upkeep->delete_segments(log, before);
     log.waiting.push_back(request);
@@ -591,7 +591,7 @@ void log_readers::send_replies() {
     const auto network = each->to.network;
     const auto& to = network == reply_address::internal ? shard_.user_of(each->log)
                                                         : shard_.routes.networks[network];
-    shard_.memory.reply_messages.send(to, std::move(each), shard_.actor.context());
+    shard_.memory.reply_messages.send(to, std::move(each), shard_.host.unit());
   }
   finished_.clear();
 }
@@ -646,7 +646,7 @@ void log_readers::find_stalls(std::uint64_t now_ns, stall_list& to) const {
          each.request.log);
   for (const auto& each : awaiting_loads_)
     note(wire::stall_cause::disk_reads, now_ns - std::min(now_ns, each.since_ns), each.request.log);
-  const auto elapsed_ns = storage::elapsed_ns(shard_.lane.time());
+  const auto elapsed_ns = storage::elapsed_ns(shard_.clock);
   for (const auto& each : fetchers_)
     if (each->log() != nullptr)
       note(wire::stall_cause::disk_reads, elapsed_ns - std::min(elapsed_ns, each->began_ns()),

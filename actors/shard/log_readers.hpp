@@ -19,11 +19,11 @@
 #include "actors/shard/fetcher.hpp"
 #include "actors/shard/log_watches.hpp"
 #include "actors/shard/read_pace.hpp"
-#include "cluster/remote/piece_news.hpp"
+#include "cluster/remote/chunk_event.hpp"
 #include "storage/log/reader.hpp"
 
-namespace lance::storage {
-struct piece_wish;
+namespace lance::storage::remote {
+struct chunk_request;
 }
 
 namespace lance::actors {
@@ -83,7 +83,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   void send_news();
 
   // -- remote_reads.cpp: reads of a remote part
-  void pieces_changed(std::span<const cluster::piece_news> news);
+  void pieces_changed(std::span<const cluster::remote::chunk_event> news);
 
  private:
   // -- fetch_owner, ahead_host
@@ -132,7 +132,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   void part_fetched(fetcher& by);
 
   /// Parks or answers a request that lacks this piece. Returns true, as serve() does.
-  bool wait_for_piece(shard_log& log, read_request request, storage::piece_wish wanted);
+  bool wait_for_piece(shard_log& log, read_request request, storage::remote::chunk_request wanted);
   [[nodiscard]] bool waits_for_begin(shard_log& log, const read_request& request);
   void park(shard_log& log, const read_request& request, std::uint64_t until_ns);
   /// The parked requests of the log are served again.
@@ -143,8 +143,8 @@ class log_readers final : private fetch_owner, private ahead_host {
   void keep_unread_pieces(log_watches::watch& fetch);
   void load_ahead(const fetcher& by);
   void repeat_wishes(std::uint64_t now_ns);
-  void wish_for(const storage::piece_wish& wanted);
-  [[nodiscard]] std::optional<errc> refusal_for(const storage::piece_wish& wanted) const;
+  void wish_for(const storage::remote::chunk_request& wanted);
+  [[nodiscard]] std::optional<errc> refusal_for(const storage::remote::chunk_request& wanted) const;
 
   shard_context& shard_;
   std::unique_ptr<storage::reader> reader_;
@@ -164,7 +164,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   log_watches watches_;
   // The key is a log for whose pieces readers wait, and the list has its parked requests.
   std::map<log_id, std::vector<read_request>> loading_;
-  cluster::piece_failures failed_pieces_;
+  cluster::remote::chunk_failures failed_pieces_;
   std::uint64_t next_wishes_ns_ = 0;
   std::uint64_t next_unpark_ns_ = 0;
   bool nobody_waits_ = false; // requests are answered at once

@@ -61,6 +61,8 @@ void log_replica::begin(const cluster::replica_identity& who, cluster::opened_re
   const auto& placed = log_.config.group.wanted;
   found.start.eager = !who.promised && found.start.end == batch_number{1} && !placed.empty() &&
                       placed.front() == who.self;
+  if (!who.promised && who.from_bucket && found.log->first_record() > record_number{})
+    log_.start.begin_lost();
   // Files that have outlived their row of votes.log never take part in the Raft group either.
   damaged_ = !found.past_known || !found.start.past_known;
   if (found.past_known && damaged_)
@@ -75,9 +77,8 @@ void log_replica::begin(const cluster::replica_identity& who, cluster::opened_re
   places.chosen.elections_take_turns = log_.id != meta_log && !is_group_log(log_.id);
   if (!shard_.options.groups.alone)
     places.chosen.links = &shard_.peers.links_of(log_.id);
-  replica_ =
-      std::make_unique<cluster::replica>(places, log_.config.policy, who, std::move(found),
-                                         static_cast<cluster::replica_owner&>(*this), shard_.now());
+  replica_ = std::make_unique<cluster::replica>(places, log_.config.policy, who, std::move(found),
+                                                shard_.host.observe(log_.id, *this), shard_.now());
   apply_losses();
   replica_->set_may_idle(shard_.peers.know_idle_groups());
   for (const auto node : placed)
@@ -148,7 +149,9 @@ void log_replica::settle() {
     shard_.send(shard_.routes.metadata, replica_current{log_.id});
   }
   const auto first = visible_.first_of(files);
-  const bool shrank = std::exchange(first_seen_, first) != first;
+  const bool shrank = !log_.start.is_at(first, visible_.first);
+  if (shrank) [[unlikely]]
+    report_start(first);
   if (std::exchange(answered_, false) || grew || shrank)
     shard_.readers->wake(log_, false);
   if (follower_readers_.is_used()) [[unlikely]]
@@ -201,7 +204,7 @@ void log_replica::find_begin(storage::log& files) {
     }
 }
 
-std::optional<storage::piece_wish> log_replica::refine_begin() {
+std::optional<storage::remote::chunk_request> log_replica::refine_begin() {
   if (!rough_begin_ns_)
     return std::nullopt;
   auto& files = *log_.files;
@@ -335,18 +338,17 @@ void log_replica::submit(storage::sealed_run& run) {
 }
 
 void log_replica::trim() {
-  replica_->trim(shard_.now(), log_.retention.decided_start);
+  replica_->trim(shard_.now(), log_.start.committed());
 }
 
 void log_replica::append_marker() {
   (void)replica_->append_marker(shard_.now());
 }
 
-// One at a time: see storage::deleted_records::kept.
-void log_replica::delete_records(record_number before) {
-  const bool under_way = deleting_ > visible_.first;
-  if (!under_way && replica_->append_marker(shard_.now(), before))
-    deleting_ = before;
+void log_replica::delete_records(record_number before, start_reason reason) {
+  const auto high_watermark = visible_.records;
+  if (!log_.start.is_deleting() && replica_->append_marker(shard_.now(), before))
+    log_.start.begin_deletion(before, reason, high_watermark);
 }
 
 void log_replica::control_was_refused(const control_refused& what) {
@@ -354,7 +356,7 @@ void log_replica::control_was_refused(const control_refused& what) {
     return;
   replica_->append_refused(what.in_term);
   if (what.deletes)
-    deleting_ = {};
+    log_.start.abandon_deletion();
   shard_.changed(log_);
 }
 
@@ -378,11 +380,11 @@ void log_replica::discard_switch(const storage::compaction_switch& change) {
 
 // -- tiered storage --------------------------------------------------------------------------
 
-cluster::tiering_facts log_replica::tiering_facts(storage::disk_level disk) const {
-  return cluster::tiering_facts_of(*replica_, disk);
+cluster::remote::tiering_state log_replica::tiering_state(storage::disk_level disk) const {
+  return cluster::remote::tiering_state_of(*replica_, disk);
 }
 
-bool log_replica::offload(std::vector<storage::remote_row> rows) {
+bool log_replica::offload(std::vector<storage::remote::segment_metadata> rows) {
   shard_.changed(log_);
   return replica_->offload(shard_.now(), std::move(rows)).has_value();
 }
@@ -413,7 +415,7 @@ std::optional<cluster::read_permit> log_replica::permit_fetch(cluster::replica& 
     return cluster::read_permit{};
   const bool paced =
       moves_to(what.to) && !shard_.moves->may_read({log_.id, what.to}, visible_.end,
-                                                   shard_.now_ns(), shard_.lane.time().wall_ns());
+                                                   shard_.now_ns(), shard_.clock.wall_ns());
   const auto* throttle = throttle_of(what.to);
   if (paced || (throttle != nullptr && !throttle->may_read(what.to, shard_.now_ns()))) {
     leads_->paced = true;
@@ -509,7 +511,7 @@ void log_replica::send(cluster::replica&, const cluster::message& what,
                        std::span<const byte_view> beside) {
   if (log_.id.value < cluster::internal_logs)
     shard_.impairment.judge().sent(what, beside);
-  const bool urgent = leads_ && (deleting_ > visible_.first || !core().settled()) &&
+  const bool urgent = leads_ && (log_.start.is_deleting() || !core().settled()) &&
                       std::holds_alternative<cluster::append>(what.body) &&
                       shard_.home.formats().level() >= runtime::urgent_appends_level;
   const bool sent =
@@ -560,7 +562,7 @@ void log_replica::follow(cluster::replica& who) {
   if (!leads_)
     return;
   const auto ended = *std::exchange(leads_, std::nullopt);
-  deleting_ = {};
+  log_.start.abandon_deletion();
   shard_.metrics.add(counter::raft_leader_stepdowns);
   const auto lost =
       lost_counter(who.core().now() == role::leader ? std::nullopt
@@ -671,6 +673,20 @@ void log_replica::report_settled() {
   shard_.send(shard_.user_of(log_.id), journal_settled{now_in, visible_.end, log_.id});
 }
 
+void log_replica::report_start(record_number first) {
+  const auto reason = log_.start.observe(first, visible_.first);
+  if (log_.tiering != nullptr)
+    shard_.tiering->look_at(log_);
+  if (!reason)
+    return;
+  const bool is_rare = reason == start_reason::end_of_tiering || reason == start_reason::lost_log;
+  runtime::log(is_rare ? log_level::info : log_level::debug, "log_start_advanced",
+               {{"log", log_.id.value},
+                {"directory", log_.directory},
+                {"offset", first.value},
+                {"reason", name_of(*reason)}});
+}
+
 void log_replica::report_counts() {
   const auto& now = replica_->counts();
   if (now == counted_)
@@ -684,8 +700,8 @@ void log_replica::report_counts() {
   metrics.add(counter::retention_segments, now.segments_dropped - before.segments_dropped);
   metrics.add(counter::retention_bytes, now.bytes_dropped - before.bytes_dropped);
   if (shard_.tiering != nullptr && now.segments_offloaded > before.segments_offloaded)
-    shard_.tiering->service().board().add(remote_counter::offloaded_segments,
-                                          now.segments_offloaded - before.segments_offloaded);
+    shard_.tiering->service().status().add(remote_counter::offloaded_segments,
+                                           now.segments_offloaded - before.segments_offloaded);
   if (log_.tiering != nullptr && now.segments_dropped > before.segments_dropped)
     shard_.tiering->look_at(log_);
 }

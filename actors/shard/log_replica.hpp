@@ -19,16 +19,17 @@
 #include "actors/shard/fetcher.hpp"
 #include "actors/shard/follower_readers.hpp"
 #include "actors/shard/leader_handover.hpp"
+#include "actors/shard/log_start.hpp"
 #include "cluster/replica/removal_guard.hpp"
 #include "cluster/replica/replica.hpp"
 #include "runtime/log.hpp"
 #include "storage/node/watermark.hpp"
 
-namespace lance::cluster {
-struct tiering_facts;
+namespace lance::cluster::remote {
+struct tiering_state;
 }
-namespace lance::storage {
-struct piece_wish;
+namespace lance::storage::remote {
+struct chunk_request;
 }
 
 namespace lance::actors {
@@ -90,13 +91,13 @@ class log_replica final : private cluster::replica_owner {
     return leads_ && leads_->in_term == in_term;
   }
   void submit(storage::sealed_run& run);
-  /// Removes the segments below log_retention::decided_start, as far as it can now.
+  /// Removes the segments below log_start::committed(), as far as it can now.
   void trim();
   /// So that the last segment can be removed: a batch follows it.
   void append_marker();
   /// Deletes the records before this one, which readers see, in a log that is open. Call it until
   /// visible() says that it is committed: the Raft group may be busy.
-  void delete_records(record_number before);
+  void delete_records(record_number before, start_reason reason);
   /// Ingestion did not append the control batch: it may be asked for again.
   void control_was_refused(const control_refused& what);
 
@@ -114,13 +115,13 @@ class log_replica final : private cluster::replica_owner {
   [[nodiscard]] std::optional<node_id> horizon_holder() const { return replica_->horizon_holder(); }
 
   // -- tiered storage
-  [[nodiscard]] cluster::tiering_facts tiering_facts(storage::disk_level disk) const;
+  [[nodiscard]] cluster::remote::tiering_state tiering_state(storage::disk_level disk) const;
   /// Returns whether cluster::replica::offload() has taken the rows.
-  [[nodiscard]] bool offload(std::vector<storage::remote_row> rows);
+  [[nodiscard]] bool offload(std::vector<storage::remote::segment_metadata> rows);
   /// Returns true while visible().begin is only the beginning of a segment in the remote part.
   [[nodiscard]] bool has_rough_begin() const noexcept { return rough_begin_ns_.has_value(); }
   /// Makes that offset exact, or else returns the piece that is needed.
-  [[nodiscard]] std::optional<storage::piece_wish> refine_begin();
+  [[nodiscard]] std::optional<storage::remote::chunk_request> refine_begin();
   /// Returns the time of the first call since the beginning became rough.
   [[nodiscard]] std::uint64_t begin_asked_ns(std::uint64_t now_ns) noexcept {
     return *(rough_begin_ns_ = std::min(rough_begin_ns_.value_or(0), now_ns));
@@ -170,6 +171,8 @@ class log_replica final : private cluster::replica_owner {
   /// The node stops: begins to hand over. False: this node does not lead the log, or no other one
   /// can.
   bool leave();
+  /// Returns true if a handover has begun, to a node that reads the bucket.
+  bool hand_over_for_bucket(std::uint64_t now_ns);
   /// Resigns the log if this node is too impaired to lead it, and other nodes can.
   void resign_if_impaired();
   /// Ingestion takes no more batches of this term, and has handed on all that it took.
@@ -233,6 +236,7 @@ class log_replica final : private cluster::replica_owner {
   void report_leader(const log_led& what);
   void report_settled();
   void report_campaign();
+  void report_start(record_number first);
   void report_counts();
   void report_follower(const cluster::follower_event& what);
   [[nodiscard]] runtime::log_level event_level() const noexcept;
@@ -285,8 +289,6 @@ class log_replica final : private cluster::replica_owner {
   bool has_losses_ = false;   // the Raft group is to continue without lost nodes
   bool current_ = false;      // metadata knows that it has caught up since it was opened
   bool answered_ = false;     // the followers have, whether this node leads
-  record_number deleting_;    // a batch that says so is not committed yet
-  record_number first_seen_;  // the first record of the log, as its watchers know it
   event_limit follower_events_;
   cluster::replica_counts counted_; // in the metrics
 };

@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <bit>
 
+#include "actors/remote/audit_figures.hpp"
 #include "actors/shard/damage_watch.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_state_reports.hpp"
 #include "actors/shard/log_upkeep.hpp"
 #include "actors/shard/shard_context.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
+#include "runtime/plant.hpp"
 #include "storage/compaction/compacted_list.hpp"
 #include "storage/log/remote_part.hpp"
 
@@ -21,10 +24,15 @@ constexpr std::size_t tiering_turns_max = 16;
 constexpr std::uint64_t figures_interval_ns = 250 * ms_in_ns;
 constexpr std::uint64_t start_repeat_ns = 2 * s_in_ns;
 constexpr std::uint64_t all_starts_repeat_ns = 60 * s_in_ns;
+/// Offloads count as failing after this time without one. It covers their longest retry pause.
+constexpr std::uint64_t offload_stall_ns = 90 * s_in_ns;
 /// Markers and the internal logs cause commits in fewer of the last 32 ticks.
 constexpr int producing_ticks_min = 6;
 
-std::string upload_problem_text(const error& why) {
+std::string upload_problem_text(const cluster::remote::upload_backlog& backlog) {
+  if (!backlog.problem)
+    return backlog.compacted_fails ? "the upload of the compacted part fails" : "";
+  const auto& why = *backlog.problem;
   if (why.code == errc::corrupt)
     return "this replica has corrupted or lost batches in it";
   if (why.code == errc::outcome_unknown)
@@ -32,9 +40,9 @@ std::string upload_problem_text(const error& why) {
   return "this replica cannot read it: " + describe_error(why);
 }
 
-std::string_view unreadable_text(cluster::piece_state state) noexcept {
-  return state == cluster::piece_state::missing ? "its object is missing"
-                                                : "its object is corrupted";
+std::string_view unreadable_text(cluster::remote::chunk_state state) noexcept {
+  return state == cluster::remote::chunk_state::missing ? "its object is missing"
+                                                        : "its object is corrupted";
 }
 
 // A restore takes the first record from the oldest object, so `__meta` needs that of retention only
@@ -44,9 +52,46 @@ record_number first_record_to_keep(const shard_log& log) noexcept {
   const auto& files = *log.files;
   const auto deleted = log.replica.visible().first;
   const bool may_lack_objects =
-      files.first_number() <= log.retention.decided_start &&
+      files.first_number() <= log.start.committed() &&
       (files.remote() == nullptr || files.retained_count() <= (files.has_active() ? 1U : 0U));
   return may_lack_objects ? std::max(deleted, files.first_record()) : deleted;
+}
+
+// A lost log waits for the reported records, so they exclude a gap that a restore has appended.
+wire::upload_report upload_report_of(const shard_context& shard, const shard_log& log) {
+  if (log.files == nullptr || !log.replica.leads() ||
+      shard.home.formats().level() < runtime::recovery_level)
+    return {};
+  const auto& plan = log.tiering->plan;
+  const auto first = log.replica.visible().first_of(*log.files);
+  wire::upload_report end{plan.uploaded_end(*log.files).number,
+                          plan.verified_end(*log.files, first)};
+  if (const auto* part = log.files->remote())
+    for (auto gap = part->gaps().rbegin(); gap != part->gaps().rend(); ++gap)
+      if (gap->to.record == end.record)
+        end = {gap->from.number, gap->from.record};
+  return end.record > first ? end : wire::upload_report{};
+}
+
+bool may_offload(const shard_log& log) noexcept {
+  const auto& settings = log.config.policy.remote;
+  return settings && settings->frees_disk && log.files != nullptr &&
+         log.files->compacted() == nullptr;
+}
+
+// Records that are deleted, or about to be, block nothing for long.
+std::optional<blocking_front> blocking_front_of(const shard_log& log) {
+  if (log.tiering == nullptr || log.files == nullptr || log.files->front() == nullptr)
+    return std::nullopt;
+  const auto& policy = log.config.policy;
+  const bool is_compacted = log.files->compacted() != nullptr;
+  const bool blocks =
+      is_compacted ? policy.remote && policy.remote->frees_disk : policy.compaction.has_value();
+  const auto end = log.files->front()->border().record;
+  if (!blocks || log.retention.ending != nullptr ||
+      end <= log.replica.visible().first_of(*log.files))
+    return std::nullopt;
+  return blocking_front{log.id, end, is_compacted};
 }
 
 } // namespace
@@ -59,7 +104,8 @@ std::optional<wire::remote_status> remote_status_of(const shard_log& log) {
   if (part != nullptr)
     status = {std::max(status.local_first, part->border().record), part->count(), part->bytes()};
   if (log.tiering != nullptr && log.replica.leads())
-    status.uploaded_end = log.tiering->plan.uploaded_end(*log.files).record;
+    status.uploaded_end =
+        log.tiering->plan.verified_end(*log.files, log.replica.visible().first_of(*log.files));
   return status;
 }
 
@@ -72,6 +118,9 @@ storage::log_place tiered_end_of(const shard_log& log) {
   return end.record > log.replica.visible().first_of(*log.files) ? end : storage::log_place{};
 }
 
+log_tiering::log_tiering(shard_context& shard, remote::segment_service& service)
+    : shard_(shard), service_(service), failover_(shard.options.owner_interval_ns) {}
+
 log_tiering::~log_tiering() {
   service_.set_waker(shard_.options.shard, {});
 }
@@ -81,12 +130,13 @@ void log_tiering::start(std::function<void()> wake) {
   service_.set_waker(shard_.options.shard, std::move(wake));
 }
 
-cluster::tiering_options log_tiering::options() const noexcept {
-  return {.grace_ns = shard_.options.retention_grace_ns, .piece_bytes = shard_.options.piece_bytes};
+cluster::remote::tiering_options log_tiering::options() const noexcept {
+  return {.overdue_ns = shard_.options.overdue_upload_ns,
+          .chunk_bytes = shard_.options.piece_bytes};
 }
 
-cluster::tiering_facts log_tiering::facts_of(const shard_log& log) const {
-  return log.replica.tiering_facts(shard_.disk_full  ? storage::disk_level::stop_writes
+cluster::remote::tiering_state log_tiering::facts_of(const shard_log& log) const {
+  return log.replica.tiering_state(shard_.disk_full  ? storage::disk_level::stop_writes
                                    : shard_.disk_low ? storage::disk_level::warn
                                                      : storage::disk_level::ok);
 }
@@ -99,12 +149,13 @@ void log_tiering::settled(shard_log& log) {
   if (log.tiering == nullptr) {
     if (!log.config.policy.remote && log.files->remote() == nullptr)
       return;
-    log.tiering = std::make_unique<tiered_log>(tiered_log{cluster::tiering_plan{options()}});
+    log.tiering =
+        std::make_unique<tiered_log>(tiered_log{cluster::remote::tiering_plan{options()}});
     look_at(log);
   }
   auto& state = *log.tiering;
   const bool leads = log.replica.core().now() == cluster::role::leader;
-  if (state.plan.awaits_news(leads) && state.plan.has_news(*log.files, facts_of(log)))
+  if (state.plan.awaits_update(leads) && state.plan.has_update(*log.files, facts_of(log)))
     look_at(log);
   offer_compacted(log, leads);
   const auto first = leads ? first_record_to_keep(log) : record_number{};
@@ -122,8 +173,12 @@ void log_tiering::look_at(shard_log& log) {
 void log_tiering::reopened(shard_log& log) {
   if (log.tiering == nullptr)
     return;
-  log.tiering->plan = cluster::tiering_plan{options()};
+  log.tiering->plan = cluster::remote::tiering_plan{options()};
   service_.add_jobs(log.id, true, {});
+  if (log.tiering->offered) { // The new plan needs the status of the compacted part.
+    offer_compacted(log, false);
+    offer_compacted(log, log.files != nullptr);
+  }
   look_at(log);
 }
 
@@ -145,10 +200,13 @@ void log_tiering::offer_compacted(shard_log& log, bool leads) {
                        list->passes, policy.compaction.has_value()};
   if (std::exchange(log.tiering->offered, now) == now)
     return;
-  std::optional<cluster::compacted_offer> offer;
+  std::optional<cluster::remote::compacted_offer> offer;
   if (now)
-    offer = cluster::compacted_offer{log.id, policy.directory, now->in_term, now->is_compacted};
+    offer =
+        cluster::remote::compacted_offer{log.id, policy.directory, now->in_term, now->is_compacted};
   service_.offer_compacted(log.id, std::move(offer));
+  if (now)
+    look_at(log);
 }
 
 void log_tiering::check_at(shard_log& log, std::uint64_t due_ns) {
@@ -158,12 +216,12 @@ void log_tiering::check_at(shard_log& log, std::uint64_t due_ns) {
 }
 
 void log_tiering::advance() {
-  const auto news = service_.take_news(shard_.options.shard);
+  const auto news = service_.take_events(shard_.options.shard);
   for (const auto& each : news.outcomes)
     take(each);
-  for (const auto& each : news.pieces)
+  for (const auto& each : news.chunks)
     take(each);
-  shard_.readers->pieces_changed(news.pieces);
+  shard_.readers->pieces_changed(news.chunks);
   for (std::size_t turns = 0; !due_.empty() && due_.begin()->first <= shard_.now_ns(); ++turns) {
     if (turns == tiering_turns_max)
       return shard_.turn_again();
@@ -178,7 +236,7 @@ void log_tiering::run(shard_log& log) {
     return;
   auto& state = *log.tiering;
   // The start in `__meta` has not reached a log that was being opened, and is not committed twice.
-  if (log.config.group.start > std::max(log.retention.decided_start, group_policy{}.start))
+  if (log.config.group.start > std::max(log.start.committed(), group_policy{}.start))
     shard_.upkeep->drop_before({log.id, log.config.group.start});
   if (const auto missing = storage::missing_records(*log.files);
       std::exchange(state.missing_records, missing) > missing)
@@ -187,25 +245,39 @@ void log_tiering::run(shard_log& log) {
       state.plan.next(*log.files, log.config.policy.remote.value_or(wire::remote_settings{}),
                       facts_of(log), shard_.now_ns());
   check_at(log, steps.due_ns);
+  if (const auto end = upload_report_of(shard_, log).record;
+      std::exchange(state.uploaded_end, end) < end)
+    unreported_.insert(log.id);
   figures_changed_ = true;
   shard_.due(log, log.files->due_ns()); // The plan may have opened segments.
   if (steps.cancels || !steps.jobs.empty())
     service_.add_jobs(log.id, steps.cancels, std::move(steps.jobs));
-  if (std::exchange(state.ends_remote_part, steps.start.has_value()) && !steps.start) {
-    log.retention.wanted_start = {}; // Tiering may have begun again.
-    state.lone_start = {};
-  }
-  if (steps.start)
-    shard_.upkeep->move_start(log, *steps.start, log.retention.wanted_start);
-  if (!steps.rows.empty() && log.replica.offload(std::move(steps.rows)))
+  if (!steps.entries.empty() && log.replica.offload(std::move(steps.entries))) {
     state.plan.note_offload();
+    last_offload_ns_ = shard_.now_ns();
+  }
+  const bool is_pressed = shard_.disk_low && may_offload(log) &&
+                          log.files->segment_count() > (log.files->has_active() ? 1U : 0U);
+  state.pressed_since_ns =
+      is_pressed ? std::min(state.pressed_since_ns, shard_.now_ns()) : never_ns;
 }
 
-void log_tiering::take(const cluster::segment_outcome& outcome) {
+// The progress of any log counts, because a log may wait long for its turn among the uploads.
+bool log_tiering::offloads(const shard_log& log) const {
+  const auto since_ns = std::max(log.tiering->pressed_since_ns, last_offload_ns_);
+  return may_offload(log) &&
+         (since_ns == never_ns || shard_.now_ns() < since_ns + offload_stall_ns);
+}
+
+void log_tiering::take(const cluster::remote::segment_outcome& outcome) {
   auto* const log = shard_.find(outcome.log);
   if (log == nullptr || log->tiering == nullptr)
     return;
   log->tiering->plan.take(outcome, shard_.now_ns());
+  std::erase_if(unreadable_, [&](const unreadable_piece& each) {
+    return each.news.state == cluster::remote::chunk_state::missing &&
+           outcome.has_found(each.news.object);
+  });
   look_at(*log);
   // The scrubber finds the batch or rebuilds the index, and the replica is then repaired.
   if (outcome.problem && outcome.problem->code != errc::closed && log->files != nullptr &&
@@ -216,8 +288,8 @@ void log_tiering::take(const cluster::segment_outcome& outcome) {
   }
 }
 
-void log_tiering::take(const cluster::piece_news& news) {
-  using enum cluster::piece_state;
+void log_tiering::take(const cluster::remote::chunk_event& news) {
+  using enum cluster::remote::chunk_state;
   const auto is_same = [&](const unreadable_piece& each) {
     return each.news.object == news.object &&
            (each.news.state == missing ||
@@ -229,22 +301,26 @@ void log_tiering::take(const cluster::piece_news& news) {
       std::ranges::any_of(unreadable_, is_same) ||
       unreadable_.size() == remote_shard_figures::unreadable_max)
     return;
-  const auto* const log = shard_.find(news.object.log);
+  auto* const log = shard_.find(news.object.log);
   if (log == nullptr || log->files == nullptr ||
       news.end <= log->replica.visible().first_of(*log->files))
     return; // The sweep has deleted the object during the load.
+  if (news.state == missing && log->tiering != nullptr) {
+    log->tiering->plan.request_audit();
+    look_at(*log);
+  }
   unreadable_.push_back({news, shard_.now_ns()});
   figures_changed_ = true;
   runtime::log(runtime::log_level::error, "remote_read_failed",
                {{"directory", log->directory},
-                {"object", storage::text_of(news.object)},
+                {"object", storage::remote::text_of(news.object)},
                 {"first_record", news.first.value},
                 {"end_record", news.end.value},
                 {"reason", unreadable_text(news.state)}});
 }
 
 void log_tiering::tick(std::uint64_t now_ns) {
-  const auto history = service_.history();
+  const auto history = service_.epoch();
   const bool is_other_history = history_ != 0 && history != history_;
   history_ = history;
   if (is_other_history || shard_.disk_low != demand_.disk_low)
@@ -253,23 +329,39 @@ void log_tiering::tick(std::uint64_t now_ns) {
   if (!due_.empty() && due_.begin()->first <= now_ns)
     shard_.turn_again();
   send_starts(now_ns);
+  if (now_ns >= next_failover_ns_)
+    fail_over(now_ns);
   if (now_ns >= next_figures_ns_ && (figures_changed_ || !unreadable_.empty())) {
     next_figures_ns_ = now_ns + figures_interval_ns;
     publish_figures();
   }
   commit_ticks_ = commit_ticks_ << 1U | (shard_.committed ? 1U : 0U);
-  const cluster::upload_demand demand{
+  const cluster::remote::upload_demand demand{
       backlog_segments_, std::popcount(commit_ticks_) >= producing_ticks_min, shard_.disk_low};
   if (std::exchange(demand_, demand) != demand)
     service_.set_demand(shard_.options.shard, demand);
 }
 
+void log_tiering::fail_over(std::uint64_t now_ns) {
+  constexpr std::size_t handovers_per_s = 64;
+  next_failover_ns_ = now_ns + s_in_ns;
+  failover_.set_own(service_.status().access(now_ns));
+  if (!failover_.hands_over() || shard_.closing)
+    return;
+  std::size_t begun = 0;
+  for (auto& [id, log] : shard_.logs)
+    if (begun < handovers_per_s && log.needs_bucket() && log.replica.hand_over_for_bucket(now_ns))
+      ++begun;
+  if (begun > 0)
+    runtime::log(
+        runtime::log_level::warning, "remote_failover_begun",
+        {{"partitions", begun},
+         {"meaning", "this node cannot read the bucket, so nodes that can take the lead"}});
+}
+
 // -- reports ---------------------------------------------------------------------------------
 
-void log_tiering::report_lone_start(shard_log& log, batch_number start) {
-  if (start <= std::max(log.tiering->lone_start, log.config.group.start))
-    return;
-  log.tiering->lone_start = start;
+void log_tiering::report_start(const shard_log& log) {
   unreported_.insert(log.id);
 }
 
@@ -289,9 +381,13 @@ void log_tiering::send_starts(std::uint64_t now_ns) {
     const auto* const log = shard_.find(id);
     if (log == nullptr || log->tiering == nullptr)
       continue;
-    wire::start_report start{.log = id, .first_record = log->tiering->first_record};
-    if (log->tiering->lone_start > log->config.group.start) {
-      start.start = log->tiering->lone_start;
+    wire::start_report start{.log = id,
+                             .first_record = log->tiering->first_record,
+                             .uploaded = upload_report_of(shard_, *log)};
+    if (const auto lone = std::max(log->start.proposed(), log->start.committed());
+        log->replica.core().leads_alone() && lone > log->config.group.start &&
+        !runtime::planted(runtime::plant::remote_lone_start_unreported)) {
+      start.start = lone;
       uncommitted_.insert(id);
     }
     if (start != wire::start_report{.log = id})
@@ -304,7 +400,15 @@ void log_tiering::send_starts(std::uint64_t now_ns) {
 void log_tiering::publish_figures() {
   figures_changed_ = false;
   remote_shard_figures figures;
+  for (const auto& [id, log] : shard_.logs)
+    if (const auto front = blocking_front_of(log))
+      figures.blocking.push_back(*front);
   for (const auto& [id, log] : shard_.logs) {
+    if (log.tiering != nullptr && log.files != nullptr)
+      remote::add_audit(figures, log.id, log.tiering->plan.audit(), log.config.group.start,
+                        log.replica.visible().first_of(*log.files));
+    else if (log.config.policy.remote)
+      ++figures.unlisted_replicas;
     if (log.tiering == nullptr || log.files == nullptr || !log.replica.leads())
       continue;
     if (const auto* const part = log.files->remote())
@@ -315,12 +419,12 @@ void log_tiering::publish_figures() {
     // A segment with a problem waits for ever, so it counts as the oldest one.
     auto& oldest = figures.oldest_waiting;
     if (backlog.segments > 0 &&
-        (!oldest || std::pair{!backlog.problem, backlog.since_ns} <
+        (!oldest || std::pair{!backlog.problem && !backlog.compacted_fails, backlog.since_ns} <
                         std::pair{oldest->segment.problem.empty(), oldest->since_ns}))
       oldest = {{.log = log.id,
                  .first = backlog.oldest.first_record,
                  .end = backlog.oldest.end_record,
-                 .problem = backlog.problem ? upload_problem_text(*backlog.problem) : ""},
+                 .problem = upload_problem_text(backlog)},
                 backlog.since_ns};
   }
   std::erase_if(unreadable_, [this](const unreadable_piece& each) {
@@ -329,13 +433,15 @@ void log_tiering::publish_figures() {
            (log->files != nullptr && each.news.end <= log->replica.visible().first_of(*log->files));
   });
   for (const auto& [news, since_ns] : unreadable_)
-    figures.unreadable.push_back({{.log = news.object.log,
-                                   .first = news.first,
-                                   .end = news.end,
-                                   .problem = std::string{unreadable_text(news.state)}},
-                                  since_ns});
+    remote::add_unreadable(figures, {{.log = news.object.log,
+                                      .first = news.first,
+                                      .end = news.end,
+                                      .problem = std::string{unreadable_text(news.state)}},
+                                     since_ns});
+  // DeleteRecords ends the report of missing objects without a turn of the plan.
+  figures_changed_ = figures_changed_ || figures.missing_objects > 0;
   backlog_segments_ = figures.backlog_segments;
-  service_.board().set_shard(shard_.options.shard, std::move(figures));
+  service_.status().set_shard(shard_.options.shard, std::move(figures));
 }
 
 } // namespace lance::actors

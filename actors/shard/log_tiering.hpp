@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "actors/remote/segment_service.hpp"
+#include "actors/shard/bucket_failover.hpp"
 #include "actors/shard/due_logs.hpp"
 #include "cluster/remote/tiering_plan.hpp"
 #include "wire/remote_status.hpp"
@@ -35,18 +36,19 @@ struct offered_part {
 
 /// A log has this state once it is copied, or has a remote part.
 struct tiered_log {
-  cluster::tiering_plan plan;
+  cluster::remote::tiering_plan plan;
   std::uint64_t due_ns = never_ns;
-  bool ends_remote_part = false; ///< The wanted start is the border of the remote part.
-  batch_number lone_start{};     ///< The log leads alone, and wants to begin here.
-  record_number first_record{};  ///< `__meta` was last told this first record.
+  /// Time since which a low disk has had closed segments of the log.
+  std::uint64_t pressed_since_ns = never_ns;
+  record_number first_record{}; ///< `__meta` was last told this first record.
   std::optional<offered_part> offered{};
   std::uint64_t missing_records = 0;
+  record_number uploaded_end{}; ///< Uploaded end at the last turn; 0 on a follower.
 };
 
 class log_tiering {
  public:
-  log_tiering(shard_context& shard, segment_service& service) : shard_(shard), service_(service) {}
+  log_tiering(shard_context& shard, remote::segment_service& service);
   log_tiering(const log_tiering&) = delete;
   ~log_tiering();
 
@@ -64,31 +66,39 @@ class log_tiering {
   void reopened(shard_log& log);
   void forget(shard_log& log);
 
-  /// The start goes to `__meta`, and returns as drop_before.
-  void report_lone_start(shard_log& log, batch_number start);
+  /// Returns whether offloads free a low disk of this log, so that no deletion has to.
+  [[nodiscard]] bool offloads(const shard_log& log) const;
+
+  /// Sends the start of a log without other replicas to `__meta`. It returns as drop_before.
+  void report_start(const shard_log& log);
   /// Another node leads `__meta`, and may have missed reports.
   void report_all() noexcept { next_full_report_ns_ = 0; }
 
-  [[nodiscard]] segment_service& service() const noexcept { return service_; }
+  [[nodiscard]] remote::segment_service& service() const noexcept { return service_; }
+  [[nodiscard]] bucket_failover& failover() noexcept { return failover_; }
 
  private:
   struct unreadable_piece {
-    cluster::piece_news news{};
+    cluster::remote::chunk_event news{};
     std::uint64_t since_ns = 0;
   };
 
-  [[nodiscard]] cluster::tiering_options options() const noexcept;
-  [[nodiscard]] cluster::tiering_facts facts_of(const shard_log& log) const;
+  [[nodiscard]] cluster::remote::tiering_options options() const noexcept;
+  [[nodiscard]] cluster::remote::tiering_state facts_of(const shard_log& log) const;
   void check_at(shard_log& log, std::uint64_t due_ns);
   void run(shard_log& log);
   void offer_compacted(shard_log& log, bool leads);
-  void take(const cluster::segment_outcome& outcome);
-  void take(const cluster::piece_news& news);
+  void take(const cluster::remote::segment_outcome& outcome);
+  void take(const cluster::remote::chunk_event& news);
+  void fail_over(std::uint64_t now_ns);
   void send_starts(std::uint64_t now_ns);
   void publish_figures();
 
   shard_context& shard_;
-  segment_service& service_;
+  remote::segment_service& service_;
+  bucket_failover failover_;
+  std::uint64_t last_offload_ns_ = 0;
+  std::uint64_t next_failover_ns_ = 0;
   std::uint64_t history_ = 0;
   std::set<std::pair<std::uint64_t, log_id>> due_;
   std::set<log_id> unreported_;  // The logs are in the next report of starts.
@@ -100,7 +110,7 @@ class log_tiering {
   std::uint64_t next_figures_ns_ = 0;
   std::uint32_t commit_ticks_ = 0; // Each bit says whether a log was written in a recent tick.
   std::uint64_t backlog_segments_ = 0;
-  cluster::upload_demand demand_;
+  cluster::remote::upload_demand demand_;
 };
 
 /// Returns nothing unless the log is copied, or has a remote part. The log's files must be open.

@@ -8,8 +8,8 @@
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/log_tiering.hpp"
 #include "actors/shard/shard_context.hpp"
-#include "runtime/clock.hpp"
 #include "runtime/log.hpp"
+#include "runtime/plant.hpp"
 #include "wire/kept_groups.hpp"
 
 namespace lance::actors {
@@ -24,6 +24,8 @@ constexpr std::uint64_t unhealthy_check_ns = 100 * ms_in_ns;
 /// Time between attempts to recover a replica from its device after a failed write or flush. What
 /// it lacks then comes from the other replicas.
 constexpr std::uint64_t recover_after_ns = 5 * s_in_ns;
+/// If no leader deletes within this time after the grace, the end of tiering deletes nothing.
+constexpr std::uint64_t tiering_end_window_ns = 10 * s_in_ns;
 
 // Returns how many of the first `count` segments have no record that a named group still needs.
 std::size_t committed_segments(const storage::log& files, std::size_t count,
@@ -37,16 +39,54 @@ std::size_t committed_segments(const storage::log& files, std::size_t count,
   });
 }
 
-// A deletion up to `end` frees no disk space if all those records are only in the bucket.
-bool deletion_frees_disk(const storage::log& files, byte_offset end) {
-  return files.remote() == nullptr || end > files.front()->border().offset;
+// Returns how many of the first `count` segments have no record from `start` on.
+std::size_t segments_below(const storage::log& files, std::size_t count, record_number start) {
+  return files.retained_prefix(
+      count, [&](const storage::segment_facts& facts) { return facts.end_record <= start; });
 }
 
-// Retention decides nothing while it lacks rows of a remote list, and runs again after their load.
-bool awaits_rows(shard_context& shard, shard_log& log, std::uint64_t misses) {
+record_number local_start_of(const storage::log& files) {
+  return files.remote() != nullptr ? files.front()->border().record : record_number{};
+}
+
+// Returns the record from which on a deletion frees this node's disk, if that is low.
+std::optional<record_number> own_low_start(const shard_context& shard, const shard_log& log) {
+  if (!shard.disk_low || (log.tiering != nullptr && shard.tiering->offloads(log)))
+    return std::nullopt;
+  return local_start_of(*log.files);
+}
+
+// Returns own_low_start() for a copied log that has expired records on this disk. A follower's last
+// segment is still active when its idle leader has closed it.
+std::optional<record_number> resident_start(const shard_context& shard, const shard_log& log,
+                                            const storage::retention_plan& plan) {
+  const auto start = log.tiering != nullptr ? own_low_start(shard, log) : std::nullopt;
+  if (start && (plan.end_active || segments_below(*log.files, plan.drop, *start) < plan.drop))
+    return start;
+  return std::nullopt;
+}
+
+// Retention decides nothing while it lacks rows of a manifest, and runs again after their load.
+bool awaits_manifest(shard_context& shard, shard_log& log, std::uint64_t misses) {
   const bool waits = shard.awaits_load(log, misses);
   log.retention.is_due = log.retention.is_due || waits;
   return waits;
+}
+
+// The local retention decides. As in Kafka, expired segments that are still on the disk stay, since
+// their upload may have failed. That bound can only spare records.
+void measure_tiering_end(shard_context& shard, shard_log& log) {
+  auto& ending = *log.retention.ending;
+  if (ending.before || log.files == nullptr)
+    return;
+  auto& files = *log.files;
+  const auto misses = shard.disk.loads.misses();
+  const auto expired = files.plan_retention(ending.changed, ending.local).drop;
+  const auto end = expired > 0 ? files.retained_at(expired - 1).end_record : record_number{};
+  if (runtime::planted(runtime::plant::remote_end_deletes_offloaded))
+    ending.before = local_start_of(files);
+  else if (shard.disk.loads.misses() == misses)
+    ending.before = std::min(end, local_start_of(files));
 }
 
 } // namespace
@@ -96,14 +136,18 @@ void log_upkeep::enforce_retention(shard_log& log) {
   if (retention.announces)
     announce_deletion(log);
   const auto misses = shard_.disk.loads.misses();
-  auto plan = files.plan_retention(storage::now_of(shard_.lane.time()), policy);
-  if (retention.hold != nullptr && !awaits_rows(shard_, log, misses))
+  auto plan = files.plan_retention(storage::now_of(shard_.clock), policy);
+  if (retention.hold != nullptr && !awaits_manifest(shard_, log, misses)) {
+    shard_.options.holds->note_resident(*retention.hold, resident_start(shard_, log, plan));
     plan.drop = wait_for_groups(log, plan.drop);
+  }
   const auto start = plan.drop > 0 ? files.retained_at(plan.drop - 1).end_number() : batch_number{};
-  if (awaits_rows(shard_, log, misses))
+  if (awaits_manifest(shard_, log, misses))
     return;
   if (plan.drop > 0)
-    move_start(log, start, retention.wanted_start);
+    propose_start(log, start, start_reason::retention);
+  else
+    log.start.withdraw_retention();
   if (log.tiering != nullptr)
     shard_.tiering->look_at(log);
   const bool leads = log.replica.leads().has_value();
@@ -119,29 +163,23 @@ void log_upkeep::enforce_retention(shard_log& log) {
 }
 
 // Returns how many of the `expired` segments are deleted. Each run decides anew, and only on the
-// leader, so that no wish outlives a reset of a group or the shortage of a disk.
+// leader, so that no proposal outlives a reset of a group or the shortage of a disk.
 std::size_t log_upkeep::wait_for_groups(shard_log& log, std::size_t expired) {
   auto& holds = *shard_.options.holds;
   auto& hold = *log.retention.hold;
   const auto& files = *log.files;
-  const auto now_ns = runtime::real_clock{}.steady_ns();
-  log.retention.wanted_start = {};
+  const auto now_ns = shard_.now_ns();
+  log.start.withdraw_retention();
+  const auto misses = shard_.disk.loads.misses();
   if (expired == 0 || !log.replica.leads()) {
     holds.note_held(hold, 0, now_ns);
     return 0;
   }
   const auto position = holds.position_in(*hold.kept, now_ns);
-  const auto misses = shard_.disk.loads.misses();
   const auto committed = committed_segments(files, expired, position);
-  auto disk = storage::disk_level::ok;
-  if (shard_.disk_full)
-    disk = storage::disk_level::stop_writes;
-  else if (shard_.disk_low || holds.has_low_disk(log.config.group.wanted, now_ns))
-    disk = storage::disk_level::warn;
-  const bool frees_disk = deletion_frees_disk(files, files.retained_at(expired - 1).end_offset);
-  const auto drop = committed + (frees_disk ? segments_given_up(expired - committed, disk) : 0);
+  const auto drop = committed + given_up(log, committed, expired);
   const auto held_bytes = files.retained_bytes(drop, expired);
-  if (awaits_rows(shard_, log, misses))
+  if (awaits_manifest(shard_, log, misses))
     return 0;
   holds.note_held(hold, held_bytes, now_ns);
   if (drop == committed)
@@ -159,6 +197,30 @@ std::size_t log_upkeep::wait_for_groups(shard_log& log, std::size_t expired) {
   return drop;
 }
 
+// A deletion has to reach segments that the low disk has, and cannot offload. A log is deleted from
+// its start, so the remote segments before these go with them, but never for a smaller gain.
+std::size_t log_upkeep::given_up(const shard_log& log, std::size_t committed,
+                                 std::size_t expired) const {
+  using storage::disk_level;
+  const auto& holds = *shard_.options.holds;
+  const auto& files = *log.files;
+  const auto count = [&](std::optional<record_number> local_start, disk_level disk) -> std::size_t {
+    const auto first =
+        local_start ? std::max(committed, segments_below(files, expired, *local_start)) : expired;
+    if (first == expired ||
+        files.retained_bytes(first, expired) < files.retained_bytes(committed, first))
+      return 0;
+    return first - committed + segments_given_up(expired - first, disk);
+  };
+  auto elsewhere = holds.low_local_start(*log.retention.hold->kept, shard_.now_ns());
+  if ((log.tiering == nullptr || runtime::planted(runtime::plant::remote_keep_for_gives_way)) &&
+      holds.has_low_disk(log.config.group.wanted, shard_.now_ns()))
+    elsewhere = local_start_of(files);
+  return std::max(count(elsewhere, disk_level::warn),
+                  count(own_low_start(shard_, log),
+                        shard_.disk_full ? disk_level::stop_writes : disk_level::warn));
+}
+
 void log_upkeep::change_kept_groups(shard_log& log,
                                     const std::shared_ptr<const kept_partition>& kept) {
   auto& retention = log.retention;
@@ -170,7 +232,7 @@ void log_upkeep::change_kept_groups(shard_log& log,
   // The next call of change_retention() then sees a retention that was shortened.
   if (wire::releases_group(before, after))
     retention.policy.set({}, shard_.now_ns());
-  retention.wanted_start = {};
+  log.start.withdraw_retention();
   retention.hold = kept != nullptr ? shard_.options.holds->add(kept) : nullptr;
 }
 
@@ -198,7 +260,7 @@ void log_upkeep::change_retention(shard_log& log, const storage::retention_polic
     return;
   const bool shorter = storage::shortens(policy.wanted(), wanted);
   policy.set(wanted, shard_.now_ns());
-  log.retention.wanted_start = {}; // of the previous policy, if it is not decided yet
+  log.start.withdraw_retention(); // of the previous policy, if it is not decided yet
   if (!shorter)
     return;
   next_grace_end_ns_ = std::min(next_grace_end_ns_, policy.until_ns());
@@ -223,7 +285,7 @@ std::optional<wire::pending_deletion> log_upkeep::pending_deletion(const shard_l
   if (log.files == nullptr || (!shard_.disk_full && policy.until_ns() <= now_ns))
     return std::nullopt;
   const auto wait_ns = shard_.disk_full ? 0 : policy.until_ns() - now_ns;
-  auto then = storage::now_of(shard_.lane.time());
+  auto then = storage::now_of(shard_.clock);
   then.wall_ns += wait_ns;
   then.elapsed_ns += wait_ns;
   auto deleted = log.files->deleted_by(then, policy.wanted());
@@ -231,13 +293,12 @@ std::optional<wire::pending_deletion> log_upkeep::pending_deletion(const shard_l
     return std::nullopt;
   const auto& files = *log.files;
   const auto first = files.retained_at(0);
-  const bool gives_way =
-      shard_.disk_low &&
-      deletion_frees_disk(files, byte_offset{first.first_offset.value + deleted.bytes});
+  const auto low_start = own_low_start(shard_, log);
+  const bool gives_way = low_start && low_start->value < first.first_record.value + deleted.records;
   if (const auto& hold = log.retention.hold; hold != nullptr && !gives_way) {
-    const auto committed = committed_segments(
-        files, files.retained_count(),
-        shard_.options.holds->position_in(*hold->kept, runtime::real_clock{}.steady_ns()));
+    const auto committed =
+        committed_segments(files, files.retained_count(),
+                           shard_.options.holds->position_in(*hold->kept, shard_.now_ns()));
     if (committed == 0)
       return std::nullopt;
     const auto last = files.retained_at(committed - 1);
@@ -252,7 +313,7 @@ std::optional<wire::pending_deletion> log_upkeep::pending_deletion(const shard_l
 void log_upkeep::announce_deletion(shard_log& log) {
   const auto misses = shard_.disk.loads.misses();
   const auto pending = pending_deletion(log);
-  log.retention.announces = awaits_rows(shard_, log, misses);
+  log.retention.announces = awaits_manifest(shard_, log, misses);
   if (log.retention.announces)
     return;
   const auto permit = pending ? deletions_announced_.take(shard_.now_ns()) : std::nullopt;
@@ -284,9 +345,9 @@ void log_upkeep::drop_before(const actors::drop_before& wanted) {
   if (log == nullptr)
     return;
   if (wanted.reported && !shard_.options.groups.alone)
-    log->retention.wanted_start = std::max(log->retention.wanted_start, wanted.batch);
+    log->start.propose(wanted.batch, start_reason::snapshot, cluster::no_end);
   else
-    decide_start(*log, wanted.batch);
+    commit_start(*log, wanted.batch);
 }
 
 record_number log_upkeep::delete_segments(shard_log& log, record_number before) {
@@ -304,39 +365,98 @@ record_number log_upkeep::delete_segments(shard_log& log, record_number before) 
   if (drop == closed && files.has_active() && may_go(files.retained_at(drop)) &&
       files.retained_at(drop).file_bytes >= ended_bytes_min)
     shard_.send(shard_.routes.ingestion, end_segment{log.id}); // it goes the next time
-  if (awaits_rows(shard_, log, misses) || drop == 0)
+  if (awaits_manifest(shard_, log, misses) || drop == 0)
     return files.first_record();
   const auto last = files.retained_at(drop - 1);
   const auto start = last.end_number();
   const auto first = last.end_record;
   if (drop == files.retained_count())
     follow_last_segment(log);
-  move_start(log, start, log.retention.deleted_start); // which may take the segments away
+  propose_start(log, start, start_reason::delete_records); // which may take the segments away
   shard_.changed(log);
   return first;
 }
 
-void log_upkeep::move_start(shard_log& log, batch_number start, batch_number& wanted) {
-  const bool alone = log.replica.core().leads_alone();
-  const auto way = cluster::way_of_start(alone, log.tiering != nullptr, shard_.disk_full);
-  if (way.reports && alone)
-    shard_.tiering->report_lone_start(log, start);
-  else if (way.reports)
-    wanted = std::max(wanted, start);
-  if (way.drops_now)
-    decide_start(log, start);
+// The sweep deletes objects by the start in `__meta`, so a copied log waits for that commit even
+// without other replicas. If it deleted first and crashed, it could not tell retention from lost
+// files. Only a full disk cannot wait.
+void log_upkeep::propose_start(shard_log& log, batch_number start, start_reason reason) {
+  log.start.propose(start, reason, std::max(log.files->durable_next(), log.files->border()));
+  if (!log.replica.core().leads_alone())
+    return; // leader_reports sends the proposal.
+  const bool is_copied =
+      log.tiering != nullptr && !runtime::planted(runtime::plant::remote_lone_start_unreported);
+  if (is_copied)
+    shard_.tiering->report_start(log);
+  if (!is_copied || shard_.disk_full)
+    commit_start(log, start);
 }
 
-void log_upkeep::decide_start(shard_log& log, batch_number start) {
+void log_upkeep::commit_start(shard_log& log, batch_number start) {
   if (log.is<shard_log::recovering>())
     return;
   // A pass of compaction needs its inputs, so the deletion waits for it unless the disk is full.
-  if (shard_.disk_full && start > log.retention.decided_start)
+  if (log.start.commit(start) && shard_.disk_full)
     shard_.compaction->cancel(log);
-  log.retention.decided_start = std::max(log.retention.decided_start, start);
   if (!shard_.compaction->runs_on(log))
     log.replica.trim();
   shard_.changed(log);
+}
+
+// -- the end of tiering ----------------------------------------------------------------------
+
+// The change deletes, and the stored setting does not. A replica that learns of the change late,
+// after a restart or a lost connection, cannot tell which records had expired then, and keeps all.
+void log_upkeep::change_tiering(shard_log& log,
+                                const std::optional<wire::remote_settings>& wanted) {
+  const auto& before = log.config.policy.remote;
+  const auto now_ns = shard_.now_ns();
+  if (!wanted || !wanted->has_ended)
+    return log.retention.ending.reset();
+  if (!before || !before->frees_disk || now_ns >= shard_.tables_current_until_ns)
+    return;
+  log.retention.ending = std::make_unique<tiering_end>(
+      tiering_end{.local = storage::local_retention(*before),
+                  .changed = storage::now_of(shard_.clock),
+                  .due_ns = now_ns + shard_.options.retention_grace_ns,
+                  .deleted = log.replica.visible().first});
+  ending_.insert(log.id);
+  measure_tiering_end(shard_, log);
+}
+
+bool log_upkeep::continue_tiering_end(shard_log& log, std::uint64_t now_ns) {
+  auto& ending = *log.retention.ending;
+  const auto& visible = log.replica.visible();
+  if (now_ns >= ending.due_ns + tiering_end_window_ns || log.ends() || shard_.closing)
+    return false;
+  measure_tiering_end(shard_, log);
+  if (now_ns < ending.due_ns)
+    ending.deleted = visible.first;
+  if (log.files == nullptr || !ending.before || now_ns < ending.due_ns)
+    return true;
+  // A follower takes any deletion after the grace for that of its leader, so there is only one.
+  if (!log.replica.leads())
+    return visible.first <= ending.deleted;
+  // Outdated tables may lack the change that has resumed the tiering.
+  if (!log.replica.core().settled() || now_ns >= shard_.tables_current_until_ns)
+    return true;
+  auto before = std::min(*ending.before, visible.records);
+  if (const auto& hold = log.retention.hold) {
+    const auto& files = *log.files;
+    const auto misses = shard_.disk.loads.misses();
+    const auto count =
+        committed_segments(files, segments_below(files, files.retained_count(), before),
+                           shard_.options.holds->position_in(*hold->kept, now_ns));
+    before = count > 0 ? files.retained_at(count - 1).end_record : record_number{};
+    if (shard_.disk.loads.misses() != misses)
+      return true;
+  }
+  ending.before = before;
+  if (before <= visible.first_of(*log.files))
+    return false;
+  log.replica.delete_records(before, start_reason::end_of_tiering);
+  shard_.changed(log);
+  return true;
 }
 
 // -- the disk --------------------------------------------------------------------------------
@@ -376,6 +496,16 @@ void log_upkeep::tick(std::uint64_t now_ns) {
   if (now_ns >= next_extents_ns_)
     note_extents();
   end_graces(now_ns);
+  std::erase_if(ending_, [&](log_id id) {
+    auto* const log = shard_.find(id);
+    if (log == nullptr || log->retention.ending == nullptr)
+      return true;
+    if (continue_tiering_end(*log, now_ns))
+      return false;
+    log->retention.ending.reset();
+    enforce_retention(*log);
+    return true;
+  });
 }
 
 } // namespace lance::actors

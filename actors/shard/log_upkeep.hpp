@@ -6,10 +6,12 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 
 #include "actors/messages/event_limit.hpp"
 #include "actors/messages/messages.hpp"
 #include "actors/shard/due_logs.hpp"
+#include "actors/shard/log_start.hpp"
 
 namespace lance::actors {
 
@@ -35,9 +37,8 @@ class log_upkeep {
   /// What a shortened retention deletes soon.
   [[nodiscard]] std::optional<wire::pending_deletion> pending_deletion(const shard_log& log) const;
   void announce_deletion(shard_log& log);
-  /// Retention or a deletion wants the log to begin here. A log with other replicas notes the start
-  /// in `wanted`, which its leader reports.
-  void move_start(shard_log& log, batch_number start, batch_number& wanted);
+  /// Schedules a deletion if the new settings end the tiering, and cancels it if they resume it.
+  void change_tiering(shard_log& log, const std::optional<wire::remote_settings>& wanted);
   void drop_before(const actors::drop_before& wanted);
   /// Deletes the segments that have only records before this one, of a log that is led here. Where
   /// the log will begin.
@@ -57,12 +58,19 @@ class log_upkeep {
   [[nodiscard]] bool recover_if_fenced(shard_log& log, std::uint64_t now_ns);
   [[nodiscard]] std::size_t wait_for_groups(shard_log& log, std::size_t expired);
   void follow_last_segment(shard_log& log);
-  void decide_start(shard_log& log, batch_number start);
+  /// Returns how many of the `expired` segments a low disk takes, although groups need them.
+  [[nodiscard]] std::size_t given_up(const shard_log& log, std::size_t committed,
+                                     std::size_t expired) const;
+  /// Returns false when the deletion is committed, or will not happen.
+  [[nodiscard]] bool continue_tiering_end(shard_log& log, std::uint64_t now_ns);
+  void propose_start(shard_log& log, batch_number start, start_reason reason);
+  void commit_start(shard_log& log, batch_number start);
   void end_graces(std::uint64_t now_ns);
 
   shard_context& shard_;
   std::uint64_t next_grace_end_ns_ = never_ns; // of the retentions that were shortened
   std::uint64_t next_extents_ns_ = 0;
+  std::set<log_id> ending_; // Logs with a tiering_end.
   event_limit deletions_announced_;
   event_limit holds_abandoned_;
 };

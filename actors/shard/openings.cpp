@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/shard/shard_host.hpp"
 #include "runtime/log.hpp"
 #include "storage/node/set_back_note.hpp"
 
@@ -58,11 +59,11 @@ void openings::begin_some() {
     next->begun = *idle = true;
     host_.begins(*next);
     if (next->worker == 0) {
-      helper_.submit(*next);
+      runners_.helper().submit(*next);
       continue;
     }
     while (threads_.size() < next->worker)
-      threads_.push_back(std::make_unique<runtime::blocking_thread>(waker_, context_));
+      threads_.push_back(runners_.start_thread(waker_, context_, {}));
     threads_[next->worker - 1]->submit(*next);
   }
 }

@@ -19,6 +19,7 @@
 namespace lance::actors {
 
 class openings;
+class storage_host;
 
 /// One of them. Its owner's again when it is handed to opening_host::opened().
 struct opening final : runtime::blocking_job {
@@ -51,11 +52,11 @@ class openings {
   /// Recovery waits for the disk more than it computes.
   static constexpr std::size_t at_once_max = 8;
 
-  /// `helper` opens the first one; more threads live while there is work for them, and call
+  /// The helper opens the first one; more threads live while there is work for them, and call
   /// `waker` when deliver() has something to do. All outlive this.
   openings(opening_host& host, storage::data_dir& home, const storage::log_environment& environment,
-           runtime::job_runner& helper, void (*waker)(void*), void* context)
-      : host_(host), home_(home), environment_(environment), helper_(helper), waker_(waker),
+           storage_host& runners, void (*waker)(void*), void* context)
+      : host_(host), home_(home), environment_(environment), runners_(runners), waker_(waker),
         context_(context) {}
 
   void add(const open_log& wanted);
@@ -74,12 +75,12 @@ class openings {
   opening_host& host_;
   storage::data_dir& home_;
   const storage::log_environment& environment_;
-  runtime::job_runner& helper_;
+  storage_host& runners_;
   void (*waker_)(void*);
   void* context_;
   std::unordered_map<std::uint32_t, std::unique_ptr<opening>> all_;
   std::deque<std::uint32_t> waiting_; // may name logs that have begun, or twice
-  std::vector<std::unique_ptr<runtime::blocking_thread>> threads_;
+  std::vector<std::unique_ptr<runtime::polled_runner>> threads_;
   std::vector<bool> busy_ = std::vector<bool>(at_once_max); // the first is the helper's
 };
 

@@ -19,8 +19,9 @@ namespace {
 
 /// Waiting reads repeat their wishes at this interval, and learn of failures.
 constexpr std::uint64_t wish_interval_ns = 500 * ms_in_ns;
-/// The wishes of a fetch end when its client has not asked for so long.
-constexpr std::uint64_t resting_fetch_ns = 5 * s_in_ns;
+/// The wishes of a fetch end when its client has not asked for so long. That is before its
+/// own chunks count as idle, so a consumer that pauses does not evict them.
+constexpr std::uint64_t resting_fetch_ns = 1 * s_in_ns;
 /// A lookup of the first offset waits so long for the exact place, once for each deletion.
 constexpr std::uint64_t begin_patience_ns = 1 * s_in_ns;
 /// A search by time and a look at a group's lag read less, and get no pieces ahead.
@@ -29,21 +30,22 @@ constexpr std::size_t trailers_ahead_max = 4;
 
 } // namespace
 
-void log_readers::wish_for(const storage::piece_wish& wanted) {
+void log_readers::wish_for(const storage::remote::chunk_request& wanted) {
   if (shard_.tiering != nullptr)
-    shard_.tiering->service().wish(wanted);
+    shard_.tiering->service().request(wanted);
 }
 
 // No piece ever comes to a node without a bucket.
-std::optional<errc> log_readers::refusal_for(const storage::piece_wish& wanted) const {
+std::optional<errc> log_readers::refusal_for(const storage::remote::chunk_request& wanted) const {
   return shard_.tiering != nullptr ? failed_pieces_.refusal(wanted.key()) : errc::not_here;
 }
 
 // -- requests --------------------------------------------------------------------------------
 
-bool log_readers::wait_for_piece(shard_log& log, read_request request, storage::piece_wish wanted) {
+bool log_readers::wait_for_piece(shard_log& log, read_request request,
+                                 storage::remote::chunk_request wanted) {
   if (request.fetch() == nullptr)
-    wanted.use = storage::piece_use::lookup;
+    wanted.use = storage::remote::chunk_use::lookup;
   const auto refusal = refusal_for(wanted);
   if (request.part && !runtime::planted(runtime::plant::remote_parked_holds_buffer)) {
     if (refusal)
@@ -80,7 +82,7 @@ bool log_readers::waits_for_begin(shard_log& log, const read_request& request) {
   const auto* lookup = std::get_if<position_lookup>(&request.what);
   if (!wanted || lookup == nullptr || lookup->kind != wire::lookup_kind::earliest || request.part)
     return false;
-  wanted->use = storage::piece_use::lookup;
+  wanted->use = storage::remote::chunk_use::lookup;
   wish_for(*wanted);
   const auto now_ns = shard_.now_ns();
   const auto until_ns = log.replica.begin_asked_ns(now_ns) + begin_patience_ns;
@@ -143,7 +145,7 @@ void log_readers::keep_unread_pieces(log_watches::watch& fetch) {
   const auto now_ns = shard_.now_ns();
   if (now_ns < fetch.keeps_pieces_ns)
     return;
-  fetch.keeps_pieces_ns = now_ns + storage::piece_cache::kept_ns / 8;
+  fetch.keeps_pieces_ns = now_ns + storage::remote::chunk_cache::idle_ns / 6;
   for (auto i = fetch.now.next; i < logs.size(); ++i) {
     const auto& place = fetch.logs[logs[i].at];
     const auto* const log = shard_.find(place.log);
@@ -165,23 +167,23 @@ void log_readers::load_ahead(const fetcher& by) {
     return;
   for (const auto& each : wishes)
     wish_for(each);
-  auto row = wishes.back().row;
+  auto row = wishes.back().metadata;
   for (std::uint64_t rows = 0, bytes = 0;
-       rows < trailers_ahead_max && bytes < storage::remote_part::pieces_ahead * row.piece_bytes;
+       rows < trailers_ahead_max && bytes < storage::remote_part::pieces_ahead * row.chunk_bytes;
        ++rows, bytes += row.facts.file_bytes) {
     const auto next = part->row_with(row.facts.end_number());
     if (!next || next->is_gap())
       return;
     row = *next;
-    wish_for({.log = by.log()->id(), .row = row, .use = storage::piece_use::ahead});
+    wish_for({.log = by.log()->id(), .metadata = row, .use = storage::remote::chunk_use::ahead});
   }
 }
 
-void log_readers::pieces_changed(std::span<const cluster::piece_news> news) {
+void log_readers::pieces_changed(std::span<const cluster::remote::chunk_event> news) {
   std::vector<log_id> logs;
   for (const auto& each : news) {
     failed_pieces_.note(each, shard_.now_ns());
-    if (each.state == cluster::piece_state::loaded)
+    if (each.state == cluster::remote::chunk_state::loaded)
       logs.push_back(each.object.log);
   }
   std::ranges::sort(logs);

@@ -58,6 +58,20 @@ bool retention_holds::has_low_disk(std::span<const node_id> nodes, std::uint64_t
          std::ranges::find_first_of(nodes, low_disks_) != nodes.end();
 }
 
+std::optional<record_number> retention_holds::low_local_start(const kept_partition& kept,
+                                                              std::uint64_t now_ns) const {
+  const std::lock_guard lock{mutex_};
+  const auto found = low_local_starts_.find({kept.topic, kept.partition});
+  if (found == low_local_starts_.end() || now_ns >= disks_asked_ns_ + answer_kept_ns)
+    return std::nullopt;
+  return found->second;
+}
+
+void retention_holds::note_resident(hold& which, std::optional<record_number> local_start) {
+  const std::lock_guard lock{mutex_};
+  which.local_start = local_start;
+}
+
 void retention_holds::note_held(hold& which, std::uint64_t bytes, std::uint64_t now_ns) {
   const std::lock_guard lock{mutex_};
   if (which.bytes == 0)
@@ -110,10 +124,28 @@ void retention_holds::note_offsets(const std::string& group,
   std::swap(answers_[group], fresh);
 }
 
-void retention_holds::note_low_disks(std::vector<node_id> nodes, std::uint64_t asked_ns) {
+void retention_holds::note_low_disks(std::vector<node_id> nodes, std::uint64_t asked_ns,
+                                     std::span<const wire::resident_partition> resident) {
+  std::map<wire::group_partition, record_number> starts;
+  for (const auto& each : resident) {
+    auto& lowest = starts.try_emplace({each.topic, each.partition}, each.local_start).first->second;
+    lowest = std::min(lowest, each.local_start);
+  }
   const std::lock_guard lock{mutex_};
   low_disks_ = std::move(nodes);
+  std::swap(low_local_starts_, starts);
   disks_asked_ns_ = asked_ns;
+}
+
+// A partition leaves the list when its expired segments are deleted, so all get their turn.
+std::vector<wire::resident_partition> retention_holds::resident_partitions() const {
+  constexpr std::size_t reported_max = 1'000;
+  std::vector<wire::resident_partition> found;
+  const std::lock_guard lock{mutex_};
+  for (const auto& each : holds_)
+    if (const auto one = each.lock(); one && one->local_start && found.size() < reported_max)
+      found.push_back({one->kept->topic, one->kept->partition, *one->local_start});
+  return found;
 }
 
 std::vector<held_topic> retention_holds::held_topics(std::uint64_t now_ns) const {

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -18,6 +19,7 @@
 #include "actors/messages/kept_partition.hpp"
 #include "storage/node/watermark.hpp"
 #include "wire/group_commands.hpp"
+#include "wire/symptoms.hpp"
 
 namespace lance::actors {
 
@@ -75,6 +77,7 @@ class retention_holds {
     std::shared_ptr<const kept_partition> kept{};
     std::uint64_t bytes = 0;
     std::uint64_t since_ns = 0;
+    std::optional<record_number> local_start{}; ///< See wire::resident_partition.
   };
   struct questions {
     std::map<std::string, std::vector<wire::group_partition>> groups{};
@@ -86,6 +89,10 @@ class retention_holds {
   [[nodiscard]] std::shared_ptr<hold> add(std::shared_ptr<const kept_partition> kept);
   [[nodiscard]] kept_position position_in(const kept_partition& kept, std::uint64_t now_ns) const;
   [[nodiscard]] bool has_low_disk(std::span<const node_id> nodes, std::uint64_t now_ns) const;
+  /// Returns the lowest local log start offset that a node with a low disk has reported.
+  [[nodiscard]] std::optional<record_number> low_local_start(const kept_partition& kept,
+                                                             std::uint64_t now_ns) const;
+  void note_resident(hold& which, std::optional<record_number> local_start);
   /// Retention would delete `bytes` of the partition if it did not wait.
   void note_held(hold& which, std::uint64_t bytes, std::uint64_t now_ns);
   void note_abandoned(const std::string& topic, const std::string& group, std::uint64_t now_ns);
@@ -97,9 +104,12 @@ class retention_holds {
   [[nodiscard]] questions open_questions();
   void note_offsets(const std::string& group, std::span<const wire::group_offset> offsets,
                     std::uint64_t asked_ns);
-  void note_low_disks(std::vector<node_id> nodes, std::uint64_t asked_ns);
+  /// `resident` has the partitions that these nodes have reported.
+  void note_low_disks(std::vector<node_id> nodes, std::uint64_t asked_ns,
+                      std::span<const wire::resident_partition> resident = {});
 
   // -- Health calls these functions.
+  [[nodiscard]] std::vector<wire::resident_partition> resident_partitions() const;
   [[nodiscard]] std::vector<held_topic> held_topics(std::uint64_t now_ns) const;
   [[nodiscard]] std::vector<abandoned_hold> abandoned_holds(std::uint64_t now_ns) const;
 
@@ -116,6 +126,7 @@ class retention_holds {
   std::vector<std::weak_ptr<hold>> holds_;
   std::map<std::string, answer> answers_; ///< The key is the name of the group.
   std::vector<node_id> low_disks_;
+  std::map<wire::group_partition, record_number> low_local_starts_;
   std::uint64_t disks_asked_ns_ = 0;
   std::map<std::string, abandoned_hold> abandoned_; ///< The key is the name of the topic.
 };

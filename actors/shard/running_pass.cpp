@@ -3,18 +3,18 @@
 #include <cerrno>
 #include <utility>
 
+#include "actors/compaction/compaction_pace.hpp"
 #include "actors/shard/damage_watch.hpp"
 #include "actors/shard/shard_context.hpp"
-#include "storage/disk/posix_disk.hpp"
 #include "storage/node/watermark.hpp"
 
 namespace lance::actors {
 
-running_pass::running_pass(shard_context& shard, shard_log& log, compaction_thread::client& thread,
+running_pass::running_pass(shard_context& shard, shard_log& log, compaction_client& thread,
                            storage::pass_input input)
     : shard_(shard), log_(log), thread_(thread), began_ns_(shard.now_ns()),
       start_(log.files->first_number()), directory_(log.directory),
-      disk_(storage::make_posix_disk({.allow_direct = shard.options.direct})), replaced_(input),
+      disk_(shard.host.blocking_disk()), replaced_(input),
       pass_(std::in_place, *disk_, std::move(input)) {
   ++log_.reads;
   start_step();

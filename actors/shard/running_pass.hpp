@@ -12,7 +12,7 @@
 #include <memory>
 #include <optional>
 
-#include "actors/compaction/compaction_thread.hpp"
+#include "actors/compaction/compaction_client.hpp"
 #include "actors/compaction/replaced_files.hpp"
 #include "storage/compaction/pass.hpp"
 
@@ -24,7 +24,7 @@ struct shard_log;
 class running_pass {
  public:
   /// `thread` has the turn. No step may be under way when the object is destroyed.
-  running_pass(shard_context& shard, shard_log& log, compaction_thread::client& thread,
+  running_pass(shard_context& shard, shard_log& log, compaction_client& thread,
                storage::pass_input input);
 
   /// Does what can be done without waiting. Returns true when the pass has ended.
@@ -56,7 +56,7 @@ class running_pass {
 
   shard_context& shard_;
   shard_log& log_;
-  compaction_thread::client& thread_;
+  compaction_client& thread_;
   const std::uint64_t began_ns_;
   const batch_number start_; // The log began here when the pass took its inputs.
   stage stage_ = stage::stepping;
@@ -66,7 +66,7 @@ class running_pass {
 
   // While a step is under way, only the compaction thread uses the following members.
   const std::string directory_;
-  std::unique_ptr<storage::disk> disk_;
+  std::shared_ptr<storage::disk> disk_;
   replaced_files replaced_;
   std::optional<storage::compaction_pass> pass_;
   result<std::optional<storage::compaction_switch>> stepped_;

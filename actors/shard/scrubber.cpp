@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "runtime/log.hpp"
-#include "storage/disk/posix_disk.hpp"
 #include "storage/format/index_file.hpp"
 #include "storage/format/layout.hpp"
 
@@ -28,8 +27,8 @@ struct settled_read final : storage::read_request {
 
 /// One piece of the segment in work, or the writing of its index.
 struct scrubber::job final : runtime::blocking_job {
-  explicit job(scrubber& owner, bool direct)
-      : home(owner), door(storage::make_posix_disk({.allow_direct = direct})),
+  explicit job(scrubber& owner)
+      : home(owner), door(owner.lane_.blocking_disk()),
         pool(*runtime::buffer_pool::make({.count = 1, .buffer_bytes = storage::scrub_piece_bytes})),
         buffer(pool->take()) {}
 
@@ -90,7 +89,7 @@ struct scrubber::job final : runtime::blocking_job {
   }
 
   scrubber& home;
-  std::unique_ptr<storage::disk> door;
+  std::shared_ptr<storage::disk> door;
   std::unique_ptr<runtime::buffer_pool> pool;
   runtime::buffer_ref buffer;
   scrub_target target;
@@ -107,15 +106,15 @@ struct scrubber::job final : runtime::blocking_job {
   bool rebuild = false;
 };
 
-scrubber::scrubber(scrub_host& host, runtime::lane& lane, runtime::metric_set& metrics,
-                   const storage::options& chosen, bool direct)
+scrubber::scrubber(scrub_host& host, storage_host& lane, runtime::metric_set& metrics,
+                   const storage::options& chosen)
     : host_(host), lane_(lane), metrics_(metrics),
-      pace_(chosen.scrub_bytes_per_s, chosen.scrub_interval_ns, lane.time().steady_ns()),
-      job_(std::make_unique<job>(*this, direct)) {}
+      pace_(chosen.scrub_bytes_per_s, chosen.scrub_interval_ns, lane.clock().steady_ns()),
+      job_(std::make_unique<job>(*this)) {}
 
 // What the end of its lane has cut off may still be on the helper thread.
 scrubber::~scrubber() {
-  if (job_->busy)
+  if (job_->busy && !lane_.cancels_operations())
     (void)job_.release();
 }
 
@@ -124,7 +123,7 @@ bool scrubber::idle() const noexcept {
 }
 
 void scrubber::urge(log_id log, batch_number first) {
-  const auto now = lane_.time().steady_ns();
+  const auto now = lane_.clock().steady_ns();
   std::erase_if(looked_, [&](const auto& each) { return each.looked_ns + look_again_ns <= now; });
   const auto same = [&](const place& each) { return each.log == log && each.first == first; };
   if (urgent_.size() + looked_.size() >= urgent_max ||
@@ -207,7 +206,7 @@ void scrubber::begin(scrub_target target, bool urgent) {
 }
 
 void scrubber::piece_done() {
-  const auto now = lane_.time().steady_ns();
+  const auto now = lane_.clock().steady_ns();
   pace_.advance(job_->piece, job_->urgent, now);
   metrics_.add(counter::scrub_bytes, job_->piece);
   pass_bytes_ += job_->piece;

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "actors/shard/shard_host.hpp"
 #include "runtime/buffer_pool.hpp"
-#include "runtime/lane.hpp"
 #include "runtime/metrics.hpp"
 #include "storage/integrity/scrub.hpp"
 #include "storage/integrity/segment_judge.hpp"
@@ -49,8 +49,8 @@ class scrub_host {
 
 class scrubber {
  public:
-  scrubber(scrub_host& host, runtime::lane& lane, runtime::metric_set& metrics,
-           const storage::options& chosen, bool direct);
+  scrubber(scrub_host& host, storage_host& lane, runtime::metric_set& metrics,
+           const storage::options& chosen);
   ~scrubber();
 
   /// A segment of which something did not hold: before all others, also when scrubbing is off; but
@@ -83,7 +83,7 @@ class scrubber {
   void end_segment();
 
   scrub_host& host_;
-  runtime::lane& lane_;
+  storage_host& lane_;
   runtime::metric_set& metrics_;
   storage::scrub_pace pace_;
   std::unique_ptr<job> job_;

@@ -27,12 +27,11 @@ runtime::histogram_snapshot commit_latencies(const runtime::metrics_registry* no
 
 } // namespace
 
-shard_context::shard_context(runtime::resident_actor<>& of, runtime::lane_timer& wakes,
-                             answer_sink& to_clients, const storage_actor_options& chosen,
-                             storage_memory& has, storage::data_dir& where,
-                             runtime::metric_set& counts)
-    : actor(of), lane(of.home_lane()), timer(wakes), answers(to_clients), options(chosen),
-      memory(has), home(where), metrics(counts), readers(std::make_unique<log_readers>(*this)),
+shard_context::shard_context(storage_host& of, runtime::lane_timer& wakes, answer_sink& to_clients,
+                             const shard_storage_options& chosen, storage_memory& has,
+                             storage::data_dir& where, runtime::metric_set& counts)
+    : host(of), clock(of.clock()), timer(wakes), answers(to_clients), options(chosen), memory(has),
+      home(where), metrics(counts), readers(std::make_unique<log_readers>(*this)),
       damage(std::make_unique<damage_watch>(*this)), votes(chosen.groups.promised),
       lifecycle(std::make_unique<log_lifecycle>(*this)),
       upkeep(std::make_unique<log_upkeep>(*this)), reports(std::make_unique<leader_reports>(*this)),
@@ -84,7 +83,7 @@ void shard_context::due(shard_log& log, std::uint64_t due_ns) {
 
 void shard_context::wake_at(std::uint64_t due_ns) {
   if (due_ns < timer.deadline_ns)
-    lane.arm(timer, due_ns);
+    host.arm(timer, due_ns);
 }
 
 bool shard_context::lacks_space(log_id log) const noexcept {

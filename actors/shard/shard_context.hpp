@@ -24,6 +24,7 @@
 #include "actors/shard/peer_lines.hpp"
 #include "actors/shard/placement_pace.hpp"
 #include "actors/shard/segment_ends.hpp"
+#include "actors/shard/shard_host.hpp"
 #include "actors/shard/shard_impairment.hpp"
 #include "actors/shard/shard_log.hpp"
 #include "actors/shard/shard_wal.hpp"
@@ -31,7 +32,6 @@
 #include "cluster/raft/election_queue.hpp"
 #include "cluster/raft/term_queries.hpp"
 #include "cluster/replica/replica.hpp"
-#include "runtime/lane.hpp"
 #include "runtime/metrics.hpp"
 #include "storage/node/data_dir.hpp"
 
@@ -47,8 +47,8 @@ class log_upkeep;
 
 struct shard_context final : private catch_up_host {
   /// All of them outlive this. `wakes` is the actor's timer.
-  shard_context(runtime::resident_actor<>& of, runtime::lane_timer& wakes, answer_sink& to_clients,
-                const storage_actor_options& chosen, storage_memory& has, storage::data_dir& where,
+  shard_context(storage_host& of, runtime::lane_timer& wakes, answer_sink& to_clients,
+                const shard_storage_options& chosen, storage_memory& has, storage::data_dir& where,
                 runtime::metric_set& counts);
   ~shard_context();
   shard_context(const shard_context&) = delete;
@@ -64,14 +64,14 @@ struct shard_context final : private catch_up_host {
   /// A loop over many logs calls read_clock() first, and takes the time of each log from
   /// recent_ns() or recent(). These return the newest reading, so the time of a replica never goes
   /// back.
-  void read_clock() const noexcept { clock_ns = lane.time().steady_ns(); }
+  void read_clock() const noexcept { clock_ns = clock.steady_ns(); }
   [[nodiscard]] std::uint64_t recent_ns() const noexcept { return clock_ns; }
   [[nodiscard]] cluster::moment recent() { return {clock_ns, random() >> 16U}; }
   template <class What>
   void send(const caf::actor& to, What&& what) {
-    actor.send(to, std::forward<What>(what));
+    host.send(to, std::forward<What>(what));
   }
-  [[nodiscard]] caf::actor self() { return caf::actor_cast<caf::actor>(&actor); }
+  [[nodiscard]] caf::actor self() const { return host.address(); }
   /// The actor that appends to an internal log, and reads it.
   [[nodiscard]] const caf::actor& user_of(log_id internal) const noexcept;
   /// Returns the actor that asks whether this node leads the log. Ingestion asks for mirrors.
@@ -104,11 +104,11 @@ struct shard_context final : private catch_up_host {
   /// deletions need it.
   [[nodiscard]] bool lacks_space(log_id log) const noexcept;
 
-  runtime::resident_actor<>& actor;
-  runtime::lane& lane;
+  storage_host& host;
+  const runtime::clock& clock;
   runtime::lane_timer& timer;
   answer_sink& answers;
-  const storage_actor_options options;
+  const shard_storage_options options;
   storage_memory& memory;
   storage::data_dir& home;
   runtime::metric_set& metrics;
@@ -133,7 +133,7 @@ struct shard_context final : private catch_up_host {
   std::uint64_t tables_current_until_ns = 0;
 
   // In the order in which they need each other.
-  disk_threads disk{lane};
+  disk_threads disk{host};
   std::set<log_id> loading_logs;
   std::unique_ptr<log_readers> readers;
   std::unique_ptr<damage_watch> damage;
@@ -163,7 +163,7 @@ struct shard_context final : private catch_up_host {
   mutable std::uint64_t clock_ns = 0;
   /// Each batch draws numbers, so the generator is Knuth's cheap one. Its low bits are not used.
   std::linear_congruential_engine<std::uint64_t, 6364136223846793005U, 1442695040888963407U, 0>
-      random{std::random_device{}()};
+      random{host.random_seed()};
 };
 
 } // namespace lance::actors

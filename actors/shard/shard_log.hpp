@@ -15,6 +15,7 @@
 #include "actors/shard/due_logs.hpp"
 #include "actors/shard/in_sync_replicas.hpp"
 #include "actors/shard/log_replica.hpp"
+#include "actors/shard/log_start.hpp"
 #include "actors/shard/log_watches.hpp"
 #include "actors/shard/passed_reads.hpp"
 #include "actors/shard/retention_holds.hpp"
@@ -24,15 +25,22 @@
 
 namespace lance::actors {
 
-/// What retention and snapshots want deleted of a log.
+/// The deletion that is due once after the end of a topic's tiering.
+struct tiering_end {
+  storage::retention_policy local{}; ///< The local retention before the change.
+  storage::moment changed{};
+  std::uint64_t due_ns = 0;
+  /// End of the records to delete, once the manifest is loaded.
+  std::optional<record_number> before{};
+  record_number deleted{}; ///< The last exact deletion during the grace.
+};
+
 struct log_retention {
   storage::retention_grace policy;
-  batch_number wanted_start{};  ///< reported by the leader, for `__meta` to decide
-  batch_number deleted_start{}; ///< the same, asked for by DeleteRecords
-  batch_number decided_start{}; ///< decided: segments below it go as soon as they can
-  bool is_due = false;          ///< Retention is enforced when the log is settled next.
-  bool announces = false;       ///< The deletion by a shortened retention is still to be logged.
+  bool is_due = false;    ///< Retention is enforced when the log is settled next.
+  bool announces = false; ///< The deletion by a shortened retention is still to be logged.
   std::shared_ptr<retention_holds::hold> hold{}; ///< With null, retention waits for no group.
+  std::unique_ptr<tiering_end> ending{};
 };
 
 struct tiered_log;
@@ -68,11 +76,16 @@ struct shard_log {
   [[nodiscard]] bool ends() const noexcept { return is<recovering>() || is<deleting>(); }
   /// A batch of it, or its end, is not what was written: other replicas may be intact.
   [[nodiscard]] bool is_damaged() const;
+  /// Returns whether its leader uploads segments, or reads remote ones.
+  [[nodiscard]] bool needs_bucket() const noexcept {
+    return tiering != nullptr &&
+           (config.policy.uploads() || (files != nullptr && files->remote() != nullptr));
+  }
   /// Returns whether files are still to be deleted. The log's files must be open.
   [[nodiscard]] bool awaits_trim() const noexcept {
-    return retention.decided_start > files->start_number() ||
-           (files->compacted() != nullptr && files->has_compacted_job(retention.decided_start)) ||
-           files->has_remote_job(retention.decided_start);
+    return start.committed() > files->start_number() ||
+           (files->compacted() != nullptr && files->has_compacted_job(start.committed())) ||
+           files->has_remote_job(start.committed());
   }
 
   /// Brings `memory` up to date.
@@ -91,6 +104,7 @@ struct shard_log {
   storage::log* files = nullptr; ///< the replica's; null while it opens them again
   log_replica replica;
   log_retention retention;
+  log_start start;
   std::unique_ptr<compacted_log> compaction; ///< The pointer is null while compaction is off.
   std::unique_ptr<tiered_log> tiering;       ///< Only log_tiering sets the pointer.
 
@@ -102,7 +116,7 @@ struct shard_log {
   passed_reads passed;
   sent_reads sent;
 
-  // -- when it has something to do (storage_actor.cpp)
+  // -- when it has something to do (shard_storage.cpp)
   bool changed = false;            ///< in this turn of the lane
   std::uint64_t due_ns = never_ns; ///< its entry in shard_context::due_times
   std::uint64_t next_check_ns = 0;

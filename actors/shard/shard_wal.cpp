@@ -1,6 +1,5 @@
 #include "actors/shard/shard_wal.hpp"
 
-#include <random>
 #include <utility>
 
 #include "actors/shard/log_readers.hpp"
@@ -11,10 +10,9 @@ namespace lance::actors {
 void shard_wal::start() {
   if (shard_.memory.wal == nullptr)
     return;
-  std::random_device source;
   const storage::wal_options chosen{.data_directory = shard_.home.path(),
                                     .shard = shard_.options.shard,
-                                    .salt = std::uniform_int_distribution<std::uint64_t>{}(source),
+                                    .salt = shard_.host.random_seed(),
                                     .direct = shard_.options.direct};
   shard_.environment.wal = &wal_.emplace(shard_.environment, chosen, *shard_.memory.wal);
 }

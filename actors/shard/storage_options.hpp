@@ -16,14 +16,16 @@
 #include "storage/disk/disk_pulse.hpp"
 #include "storage/disk/options.hpp"
 #include "storage/node/log_extents.hpp"
-#include "storage/remote/remote_row.hpp"
+#include "storage/remote/segment_metadata.hpp"
 #include "storage/segments/cache_memory.hpp"
+
+namespace lance::actors::remote {
+class segment_service;
+}
 
 namespace lance::actors {
 
-class compaction_thread;
 class retention_holds;
-class segment_service;
 
 struct replication_options {
   node_id self;
@@ -35,7 +37,7 @@ struct replication_options {
   bool votes_sound = true;                         ///< it could be read
 };
 
-struct storage_actor_options {
+struct shard_storage_options {
   std::uint16_t shard = 0;
   unsigned shards = 1; ///< The number of the node's shards.
   replication_options groups{};
@@ -47,8 +49,6 @@ struct storage_actor_options {
   stall_report* stalls = nullptr;                ///< outlives the actor; null: nothing is reported
   bool direct = true;
   std::uint64_t retention_grace_ns = 60 * s_in_ns; ///< storage/segments/retention_grace
-  /// The thread outlives the actor. Only a shard without compacted logs may lack it.
-  compaction_thread* compaction = nullptr;
   std::uint64_t key_map_bytes = 64 * MiB;
   /// The registry outlives the actor. Without it, move_pace sees no producers.
   const runtime::metrics_registry* node_metrics = nullptr;
@@ -56,8 +56,12 @@ struct storage_actor_options {
   /// The board outlives the actor. Only a shard whose topics name no groups may lack it.
   retention_holds* holds = nullptr;
   /// The service outlives the actor. A node without a bucket has none.
-  segment_service* remote = nullptr;
-  std::uint32_t piece_bytes = storage::usual_piece_bytes; ///< Only tests choose another size.
+  remote::segment_service* remote = nullptr;
+  std::uint64_t owner_interval_ns = 60 * s_in_ns; ///< Interval of the reads of `owner`.
+  std::uint32_t piece_bytes =
+      storage::remote::default_chunk_bytes; ///< Only tests choose another size.
+  /// A follower uploads a segment that is overdue by this time. Only simulators choose another one.
+  std::uint64_t overdue_upload_ns = 300 * s_in_ns;
 };
 
 /// Memory of one shard's storage actor; made before the actor system and destroyed after it.

@@ -5,6 +5,7 @@
 #include "client/records/units.hpp"
 #include "runtime/clock.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::client {
 
@@ -20,7 +21,10 @@ std::optional<wire::pending_deletion> deletion_of(admin& server, log_id log,
   const auto records =
       last.first_record.value - std::min(first.first_record, last.first_record).value;
   wire::pending_deletion gone;
-  if (const auto most = policy.max_bytes.value_or(0); most != 0 && bytes > most) {
+  const auto step =
+      wire::keeps_at_least(policy.settings) ? wire::own_segment_bytes(policy.settings) : 0;
+  if (const auto most = policy.max_bytes.value_or(0);
+      most != 0 && bytes > most && bytes - most >= step) {
     const auto share = static_cast<double>(bytes - most) / static_cast<double>(bytes);
     gone = {static_cast<std::uint64_t>(share * static_cast<double>(records)), bytes - most};
   }
@@ -56,7 +60,9 @@ std::string limit_text(const wire::topic_policy& policy) {
   if (age != 0)
     text += (text.empty() ? "" : ", ") + show_seconds(age);
   if (bytes != 0)
-    text += (text.empty() ? "" : ", ") + show_bytes(bytes);
+    text.append(text.empty() ? "" : ", ")
+        .append(wire::keeps_at_least(policy.settings) ? "at least " : "")
+        .append(show_bytes(bytes));
   if (const auto groups = wire::kept_groups(policy.settings).size();
       groups > 0 && (age != 0 || bytes != 0))
     text += ", waits for " + show_count(groups, "group");
@@ -77,11 +83,13 @@ std::string retention_text(const wire::topic_policy& policy) {
   if ((age == 0 && bytes == 0) || !wire::has_retention(policy.settings))
     return policy.compact.value_or(false) ? "the newest value of each key is kept for ever"
                                           : "records are kept for ever";
-  const auto size = show_bytes(bytes) + " in a partition";
+  const auto size = wire::keeps_at_least(policy.settings)
+                        ? "as long as at least " + show_bytes(bytes) + " remain in a partition"
+                        : "above " + show_bytes(bytes) + " in a partition";
   if (age == 0)
-    return "the oldest records are deleted above " + size + kept_groups_text(policy);
+    return "the oldest records are deleted " + size + kept_groups_text(policy);
   return "records are deleted after " + spell_seconds(age) +
-         (bytes == 0 ? "" : ", the oldest also above " + size) + kept_groups_text(policy);
+         (bytes == 0 ? "" : ", the oldest also " + size) + kept_groups_text(policy);
 }
 
 // Byte offsets still count the records that compaction has removed.

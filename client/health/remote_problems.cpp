@@ -5,6 +5,7 @@
 #include <map>
 
 #include "client/health/node_problems.hpp"
+#include "client/health/restore_problems.hpp"
 #include "client/records/units.hpp"
 #include "runtime/shell_word.hpp"
 
@@ -52,11 +53,13 @@ problem unreadable_problem(std::vector<wire::remote_segment> segments, std::uint
   made.cause = "The bucket does not return " + records_of(last) +
                (last.problem.empty() ? "" : ": " + last.problem);
   if (segments.size() > 1)
-    made.cause += ". The same holds for " + show_count(segments.size() - 1, "older segment") +
+    made.cause += ". The same holds for " + show_count(segments.size() - 1, "older range") +
                   ", from record " + std::to_string(segments.front().first.value) + " on";
   made.cause = remote_sentence(std::move(made.cause));
-  made.remedy = "Consumers fail there. Restore the object from a version or a backup of the "
-                "bucket, and check its lifecycle rules.";
+  made.remedy =
+      "Consumers fail there. A replica that still has the segments uploads them again, so start "
+      "all nodes first. Otherwise copy the objects from the previous store, a version or a backup "
+      "of the bucket, and check its lifecycle rules. The nodes check again within 5 minutes.";
   const auto age_ms = std::ranges::max(segments, {}, &wire::remote_segment::age_ms).age_ms;
   made.since_ms = now_ms - std::min(now_ms, age_ms);
   if (!named)
@@ -71,6 +74,24 @@ problem unreadable_problem(std::vector<wire::remote_segment> segments, std::uint
   return made;
 }
 
+// The objects may be intact in the other store, so the advice must not be to delete records.
+void note_different_stores(problem& to, const cluster_symptoms& symptoms) {
+  std::map<std::string, std::vector<node_id>> stores;
+  for (const auto& [node, each] : symptoms.nodes)
+    if (each.remote && !each.remote->url.empty())
+      stores[bucket_address(*each.remote)].push_back(node);
+  if (stores.size() < 2)
+    return;
+  std::string text;
+  for (const auto& [address, nodes] : stores)
+    text += (text.empty() ? "" : "; ") + address + " on " + node_words(nodes);
+  to.cause += " The nodes use different addresses: " + text + ".";
+  to.remedy =
+      "If these are different stores, give all nodes the same section [remote]. " + to.remedy;
+  to.remedy += " Delete the records only if no store has their objects.";
+  to.commands.clear();
+}
+
 std::vector<problem> unreadable_problems(const cluster_symptoms& symptoms, std::uint64_t now_ms) {
   std::map<log_id, std::vector<wire::remote_segment>> logs;
   for (const auto& [node, each] : symptoms.nodes)
@@ -80,8 +101,10 @@ std::vector<problem> unreadable_problems(const cluster_symptoms& symptoms, std::
   for (auto& [log, segments] : logs)
     if (found.size() < unreadable_partitions_max)
       found.push_back(unreadable_problem(std::move(segments), now_ms));
+  for (auto& each : found)
+    note_different_stores(each, symptoms);
   if (logs.size() > found.size())
-    found.back().cause += " " + show_count(logs.size() - found.size(), "more partition") +
+    found.back().cause += " At least " + show_count(logs.size() - found.size(), "more partition") +
                           " cannot be read either: see lnc remote status.";
   return found;
 }
@@ -182,16 +205,13 @@ class bucket_advisor {
     if (nodes.empty())
       return;
     auto& made = add(problem_of("remote_not_configured", {}), nodes, 0);
-    const auto place = [](const wire::remote_report& of) {
-      return of.url + (of.endpoint.empty() ? "" : " at " + of.endpoint);
-    };
     const auto& first = *nodes.front().report;
     made.cause = capitalized(node_words({nodes.front().node})) +
                  (first.standing == remote_standing::no_bucket ? " has no section [remote]"
-                                                               : " has " + place(first)) +
+                                                               : " has " + bucket_address(first)) +
                  (owner_ == nullptr     ? ", but topics are tiered"
                   : owner_->url.empty() ? ", but other nodes use a bucket"
-                                        : ", but other nodes use " + place(*owner_)) +
+                                        : ", but other nodes use " + bucket_address(*owner_)) +
                  ". The node uploads nothing, frees no disk space, and cannot read the records in "
                  "the bucket.";
     made.remedy = "Give all nodes the same section [remote], and restart those that change.";
@@ -241,10 +261,7 @@ class bucket_advisor {
           capitalized(node_words({nodes.front().node})) + " runs in a copy of a data directory.";
     made.cause +=
         " Nothing is uploaded or deleted, and no disk space is freed." + consequences(nodes);
-    made.remedy = "Check remote.url. Adopt the bucket only if no other cluster uses it any more, "
-                  "and never in a drill.";
-    made.commands.insert(made.commands.begin(),
-                         {"If this cluster is to own the bucket", "lnc remote adopt"});
+    advise_read_only(made, first);
   }
 
   void add_uploads_lag() {
@@ -258,12 +275,14 @@ class bucket_advisor {
     const auto& first = *nodes.front().report;
     const auto& oldest = *first.oldest_waiting;
     auto& made = add(problem_of("remote_uploads_lag", {}), nodes, oldest.age_ms);
+    const bool fails = first.failure && first.failure->age_ms < oldest.age_ms;
+    const auto failure =
+        fails ? remote_sentence("some requests fail: " + first.failure->answer) : "";
     if (!oldest.problem.empty())
-      made.cause = remote_sentence("an upload is held up: " + oldest.problem);
-    else if (first.failure && first.failure->age_ms < oldest.age_ms)
-      made.cause = remote_sentence("some requests fail: " + first.failure->answer);
+      made.cause =
+          remote_sentence("an upload is held up: " + oldest.problem) + (fails ? " " : "") + failure;
     else
-      made.cause = "The store answers, but the uploads have not caught up.";
+      made.cause = fails ? failure : "The store answers, but the uploads have not caught up.";
     made.cause += consequences(nodes);
     made.remedy = "A topic that has just become tiered needs time for its old segments. If the "
                   "backlog does not shrink, check the bandwidth to the store and its limits.";
@@ -313,6 +332,10 @@ class bucket_advisor {
 };
 
 } // namespace
+
+std::string bucket_address(const wire::remote_report& report) {
+  return report.url + (report.endpoint.empty() ? "" : " at " + report.endpoint);
+}
 
 std::string records_of(const wire::remote_segment& segment) {
   if (segment.topic.empty())

@@ -9,6 +9,9 @@
 
 namespace lance::client {
 
+/// Returns the URL of the node's bucket, with its endpoint.
+[[nodiscard]] std::string bucket_address(const wire::remote_report& report);
+
 /// Returns a finding for each partition that has records whose objects are missing or corrupted.
 /// Each such finding degrades the cluster.
 [[nodiscard]] std::vector<wire::finding> unreadable_objects(const cluster_symptoms& symptoms);

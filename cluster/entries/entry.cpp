@@ -79,6 +79,12 @@ result<entry_kind> kind_of(byte_view entry) noexcept {
   case entry_kind::first_record_kept:
   case entry_kind::remote_log_lost:
   case entry_kind::log_restored:
+  case entry_kind::cluster_continued:
+  case entry_kind::epochs_skipped:
+  case entry_kind::rewind_kept:
+  case entry_kind::rewind_settled:
+  case entry_kind::log_loss_kept:
+  case entry_kind::uploaded_end_kept:
     return entry.size() <= entry_bytes_max ? result<entry_kind>{kind} : fail(errc::bad_format);
   }
   return fail(errc::bad_format);

@@ -60,6 +60,12 @@ enum class entry_kind : std::uint8_t {
   throttles_kept = 0x1e,       ///< The entry needs format level 5.
   offset_committed = 0x20,
   offsets_dropped = 0x21,
+  cluster_continued = 0x28, ///< This kind and the next five need format level 6.
+  epochs_skipped = 0x29,
+  rewind_kept = 0x2a,
+  rewind_settled = 0x2b,
+  log_loss_kept = 0x2c,
+  uploaded_end_kept = 0x2d,
   tee_kept = 0x30,
   tee_moved = 0x31,
   tee_removed = 0x32,
@@ -113,7 +119,8 @@ enum class entry_family : std::uint8_t {
     return entry_family::topology;
   if (kind >= entry_kind::mirror_link_kept && kind <= entry_kind::mirror_offsets_saved)
     return entry_family::mirrors;
-  if (kind >= entry_kind::ownership_kept && kind <= entry_kind::log_restored)
+  if ((kind >= entry_kind::ownership_kept && kind <= entry_kind::log_restored) ||
+      (kind >= entry_kind::cluster_continued && kind <= entry_kind::uploaded_end_kept))
     return entry_family::bucket;
   return number < 0x06 || number >= 0x50 || kind == entry_kind::begun_topic_created ||
                  kind == entry_kind::begun_topic_kept

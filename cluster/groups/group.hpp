@@ -15,6 +15,7 @@
 
 #include "cluster/groups/assignor.hpp"
 #include "cluster/groups/gap_book.hpp"
+#include "cluster/groups/group_entry_kind.hpp"
 #include "cluster/metadata/topology.hpp"
 #include "cluster/mirror/group_origin.hpp"
 #include "runtime/bytes.hpp"
@@ -204,6 +205,9 @@ struct partition_offset {
   /// Other offsets may be lower bounds: the record was not written yet, or an older version or a
   /// restore has stored the offset.
   bool verified = false;
+  /// The table gives an offset a new mark when it is created or moves back. An offset with the same
+  /// mark in two snapshots has only advanced between them. Commits do not carry the mark.
+  std::uint32_t reset_mark = 0;
 
   /// A Kafka client has committed a negative number, which `record` holds in two's complement. It
   /// reads that number back; for all other readers the partition has no committed offset.
@@ -230,46 +234,6 @@ struct partition_offset {
 [[nodiscard]] offset_form form_of(const std::vector<partition_offset>& offsets) noexcept;
 
 // --- entries -----------------------------------------------------------------------------------
-
-enum class group_entry_kind : std::uint8_t {
-  changed = 0x40,
-  kept = 0x41,
-  removed = 0x42,
-  offsets_committed = 0x43,
-  offsets_kept = 0x44,
-  topic_forgotten = 0x45,
-  next_member = 0x46,
-  // Of format level 2: as 43 and 44, and more of each offset.
-  positions_committed = 0x47,
-  positions_kept = 0x48,
-  // Of format level 3:
-  classic_changed = 0x49,
-  classic_kept = 0x4a,
-  positions_removed = 0x4b,
-  // Of format level 4:
-  committer_changed = 0x4c,
-  wide_changed = 0x4d,
-  wide_kept = 0x4e,
-  positions_restored = 0x4f,
-  offsets_pending = 0x63,
-  offsets_settled = 0x64,
-  // Of format level 5:
-  offsets_placed = 0x65,
-  groups_idle = 0x66,
-  groups_expired = 0x67,
-  gaps_checked = 0x68,
-  offsets_reset = 0x69,
-  gaps_kept = 0x6a,
-  offsets_copied = 0x6b,
-  origin_kept = 0x6c,
-};
-
-/// Returns whether entries of this kind belong to consumer groups. Transactions share their logs.
-[[nodiscard]] constexpr bool is_group_entry(std::uint8_t number) noexcept {
-  const auto kind = static_cast<group_entry_kind>(number);
-  return (kind >= group_entry_kind::changed && kind <= group_entry_kind::positions_restored) ||
-         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::origin_kept);
-}
 
 struct group_changed {
   group_row row;
@@ -557,12 +521,41 @@ struct origin_kept {
   friend bool operator==(const origin_kept&, const origin_kept&) = default;
 };
 
+/// The table assigns reset marks from the first such entry on, so that all replicas assign the same
+/// ones. The entry is never rejected.
+struct resets_tracked {
+  std::uint32_t last_mark = 0; ///< Only snapshots have one; 0 keeps that of the table.
+  static constexpr auto kind = group_entry_kind::resets_tracked;
+  static void layout(auto& self, auto& io) { io(self.last_mark); }
+  friend bool operator==(const resets_tracked&, const resets_tracked&) = default;
+};
+
+struct partition_reset_mark {
+  topic_partition at;
+  std::uint32_t mark = 0;
+  static void layout(auto& self, auto& io) { io.all(self.at, self.mark); }
+  friend bool operator==(const partition_reset_mark&, const partition_reset_mark&) = default;
+};
+
+/// A snapshot has the reset marks of a group in these entries, which follow their offsets.
+struct reset_marks_kept {
+  std::string group;
+  std::vector<partition_reset_mark> marks;
+  static constexpr auto kind = group_entry_kind::reset_marks_kept;
+  static void layout(auto& self, auto& io) {
+    io(self.group);
+    io(self.marks, {.count_min = 1, .count_max = commit_offsets_max});
+  }
+  friend bool operator==(const reset_marks_kept&, const reset_marks_kept&) = default;
+};
+
 using group_entry =
     std::variant<group_changed, group_kept, group_removed, group_offsets_committed,
                  group_offsets_kept, topic_forgotten, next_group_member, classic_changed,
                  classic_kept, positions_removed, committer_changed, offsets_pending,
                  offsets_settled, positions_restored, offsets_placed, groups_idle, groups_expired,
-                 gaps_checked, offsets_reset, gaps_kept, offsets_copied, origin_kept>;
+                 gaps_checked, offsets_reset, gaps_kept, offsets_copied, origin_kept,
+                 resets_tracked, reset_marks_kept>;
 
 /// The same as a build of format level 1 reads it: offsets in bytes alone.
 [[nodiscard]] group_entry in_first_format(group_entry entry);

@@ -101,6 +101,12 @@ bool consistent(const offsets_copied& entry) {
 bool consistent(const origin_kept& entry) {
   return !entry.group.empty();
 }
+bool consistent(const reset_marks_kept& entry) {
+  return !entry.group.empty() && ascending(entry.marks, &partition_reset_mark::at);
+}
+bool consistent(const resets_tracked&) {
+  return true;
+}
 bool consistent(const topic_forgotten&) {
   return true;
 }

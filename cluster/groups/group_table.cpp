@@ -42,6 +42,24 @@ void inherit_place(partition_offset& one, const partition_offset& former) noexce
   one.unplaced = !one.verified;
 }
 
+// Without two record numbers the byte offsets decide. That of an unplaced offset is only a lower
+// bound, so a higher one proves nothing.
+bool may_move_back(const partition_offset& from, const partition_offset& to) noexcept {
+  if (from.is_negative() || to.is_negative())
+    return from.is_negative() != to.is_negative();
+  if (from.record && to.record)
+    return *to.record < *from.record;
+  return (from.unplaced && from.record) || to.offset < from.offset;
+}
+
+reset_marks_kept reset_marks_of(const group_offsets_kept& entry) {
+  reset_marks_kept kept{entry.group, {}};
+  kept.marks.reserve(entry.offsets.size());
+  for (const auto& each : entry.offsets)
+    kept.marks.push_back({each.at, each.reset_mark});
+  return kept;
+}
+
 std::size_t memory_of_rows(const group_table::group_state& group) noexcept {
   return memory_of(group.row) + (group.classic ? memory_of(*group.classic) : 0);
 }
@@ -255,7 +273,11 @@ void group_table::put(group_state& of, std::span<const partition_offset> offsets
       change_gaps(of,
                   [&](gap_book& gaps) { gaps.begin(one.at, former.record->value, former.noted); });
     metadata_bytes_ += one.metadata.size() - at->second.metadata.size();
+    auto mark = at->second.reset_mark;
+    if (last_reset_mark_ && (fresh || may_move_back(at->second, one)))
+      mark = ++*last_reset_mark_;
     at->second = one;
+    at->second.reset_mark = mark;
     at->second.metadata.shrink_to_fit();
   }
 }
@@ -492,6 +514,23 @@ result<> group_table::change(const gaps_kept& entry) {
   return {};
 }
 
+result<> group_table::change(const resets_tracked& entry) {
+  if (!last_reset_mark_ || entry.last_mark != 0)
+    last_reset_mark_ = entry.last_mark;
+  return {};
+}
+
+result<> group_table::change(const reset_marks_kept& entry) {
+  const auto at = groups_.find(entry.group);
+  if (at == groups_.end())
+    return fail(errc::invalid_request);
+  auto& offsets = at->second.offsets;
+  for (const auto& each : entry.marks)
+    if (const auto known = offsets.find(each.at); known != offsets.end())
+      known->second.reset_mark = each.mark;
+  return {};
+}
+
 std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) const {
   std::vector<std::vector<std::byte>> entries;
   const auto add = [&](const group_offsets_kept& some) {
@@ -502,6 +541,8 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
       entries.push_back(encode(first_format ? in_first_format(some) : group_entry{some}));
     else
       entries.push_back(encode(positions_restored{some.group, some.offsets}));
+    if (tracks_resets())
+      entries.push_back(encode(reset_marks_of(some)));
   };
   entries.push_back(encode(next_group_member{next_member_}));
   if (tracks_gaps_)
@@ -533,6 +574,9 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
     if (of.idle_since)
       entries.push_back(encode(groups_idle{*of.idle_since, false, {name}}));
   }
+  // This entry comes last, so that loading the offsets uses up no marks.
+  if (last_reset_mark_)
+    entries.push_back(encode(resets_tracked{*last_reset_mark_}));
   return entries;
 }
 

@@ -128,11 +128,13 @@ class group_table {
   [[nodiscard]] std::uint64_t age_s() const noexcept { return age_s_; }
   [[nodiscard]] bool is_of_new_cluster() const noexcept { return new_cluster_; }
   [[nodiscard]] bool tracks_gaps() const noexcept { return tracks_gaps_; }
+  /// Returns whether the table assigns partition_offset::reset_mark.
+  [[nodiscard]] bool tracks_resets() const noexcept { return last_reset_mark_.has_value(); }
 
   friend bool operator==(const group_table& a, const group_table& b) {
     return a.next_member_ == b.next_member_ && a.age_s_ == b.age_s_ &&
            a.new_cluster_ == b.new_cluster_ && a.tracks_gaps_ == b.tracks_gaps_ &&
-           a.groups_ == b.groups_;
+           a.last_reset_mark_ == b.last_reset_mark_ && a.groups_ == b.groups_;
   }
 
  private:
@@ -160,6 +162,8 @@ class group_table {
   result<> change(const gaps_kept& entry);
   result<> change(const offsets_copied& entry);
   result<> change(const origin_kept& entry);
+  result<> change(const resets_tracked& entry);
+  result<> change(const reset_marks_kept& entry);
   void change_gaps(group_state& of, const auto& edit);
   void change_pending(group_state& of, const auto& edit);
   void commit(group_state& of, std::span<const partition_offset> offsets);
@@ -179,6 +183,8 @@ class group_table {
   std::uint64_t age_s_ = 0;
   bool new_cluster_ = false;
   bool tracks_gaps_ = false;
+  /// One counter for all groups, so that a recreated group gets other marks. It may wrap around.
+  std::optional<std::uint32_t> last_reset_mark_;
 };
 
 } // namespace lance::cluster

@@ -6,6 +6,7 @@
 #include "cluster/health/cluster_view.hpp"
 #include "cluster/health/compaction_findings.hpp"
 #include "cluster/health/held_readers.hpp"
+#include "cluster/health/retention_findings.hpp"
 #include "cluster/health/stalls.hpp"
 #include "cluster/health/wording.hpp"
 
@@ -49,6 +50,7 @@ health_report judge(const health_facts& facts) {
   const auto advice = std::ranges::find(report.findings, false, &wire::finding::degraded);
   report.findings.insert(advice, stalls.begin(), stalls.end());
   find_compaction_problems(facts, report.findings);
+  find_retention_problems(facts, report.findings);
   find_held_readers(facts, report);
   for (auto& each : report.findings)
     if (facts.cluster && each.degraded)

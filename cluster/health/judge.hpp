@@ -71,6 +71,8 @@ struct health_facts {
   /// The leaders of these logs are known to all nodes, but have not reported to a new leader of
   /// `__meta` yet.
   std::set<log_id> unreported = {};
+  /// Topics whose retention.bytes is an upper limit that the operator has not chosen.
+  std::vector<std::string> without_retention_rule = {};
 };
 
 /// Returns the nodes that have or get a replica: the wanted ones, and those that are leaving and

@@ -79,4 +79,12 @@ std::optional<byte_offset> consumer_offsets::position(log_id log, std::uint64_t 
   return at == positions_.end() ? std::nullopt : std::optional{at->second};
 }
 
+std::vector<byte_offset> consumer_offsets::committed_in(log_id log) const {
+  std::vector<byte_offset> offsets;
+  for (auto each = committed_.lower_bound({log, 0});
+       each != committed_.end() && each->first.log == log; ++each)
+    offsets.push_back(each->second);
+  return offsets;
+}
+
 } // namespace lance::cluster

@@ -89,6 +89,7 @@ class consumer_offsets {
 
   [[nodiscard]] std::optional<byte_offset> committed(log_id log, std::uint64_t consumer_id) const;
   [[nodiscard]] std::optional<byte_offset> position(log_id log, std::uint64_t consumer_id) const;
+  [[nodiscard]] std::vector<byte_offset> committed_in(log_id log) const;
   [[nodiscard]] std::size_t committed_count() const noexcept { return committed_.size(); }
   [[nodiscard]] std::size_t position_count() const noexcept { return positions_.size(); }
 

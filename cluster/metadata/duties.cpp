@@ -104,8 +104,11 @@ std::vector<topology_entry> replicas_to_give_up(const topology& places, node_id 
   auto moves = places.plan_moves(gone, most, away);
   for (auto& each : moves) {
     auto& moved = std::get<log_placed>(each).row;
-    if (const auto* had = places.find(moved.log); had->replicas.size() + had->leaving.size() == 1)
+    if (const auto* had = places.find(moved.log); had->replicas.size() + had->leaving.size() == 1) {
       moved.created = moved.replicas; // it was the only copy: the log begins anew
+      // The log may wait long for its bucket, which must not keep the node from rejoining.
+      moved.leaving.clear();
+    }
   }
   if (moves.empty())
     return logs_to_thin_out(places, gone, most);

@@ -5,6 +5,7 @@
 #include "cluster/metadata/compaction_switch.hpp"
 #include "cluster/metadata/duties.hpp"
 #include "cluster/metadata/placement.hpp"
+#include "cluster/metadata/topic_retention.hpp"
 #include "runtime/released_formats.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/known_settings.hpp"
@@ -126,10 +127,12 @@ topic_verdict check_tiering(const topic_facts& facts, const topic_policy& before
 
 // Only the change that ends tiering deletes a remote part. A remote.log.delete.on.disable that is
 // merely stored must not, because a restore gives remote parts to topics that are not tiered.
+// With the value `true`, each later leader of 0.5.0 would delete all that it has offloaded.
 wire::topic_policy members_to_store(const topic_facts& facts, const topic_policy* current,
-                                    wire::topic_policy members) {
+                                    const wire::topic_change_request& request) {
+  auto members = with_retention_rule(facts, current, request);
   if (current != nullptr && wire::ends_tiering(current->settings, members.settings))
-    wire::set(members.settings, wire::remote_ended_setting, "true");
+    wire::set(members.settings, wire::remote_ended_setting, "once");
   else if (current != nullptr && wire::is_tiered(members.settings))
     wire::set(members.settings, wire::remote_ended_setting, {});
   return facts.formats < runtime::compaction_level
@@ -318,7 +321,7 @@ plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& 
   if (auto refusal = check_name_format(facts, request.name))
     return tl::unexpected{*std::move(refusal)};
   auto planned = facts.topics.plan_create(
-      {request.name, members_to_store(facts, nullptr, request.policy), request.begins}, now_s);
+      {request.name, members_to_store(facts, nullptr, request), request.begins}, now_s);
   // Applications create their topics at each start, and accept only "it exists" as an error.
   if (planned || planned.error().code != errc::topic_exists)
     if (auto refusal = check_policy(facts, request.policy, request.policy.partitions.value_or(1)))
@@ -354,7 +357,7 @@ plan_topic_change(const topic_facts& facts, topic_id id,
   const auto new_partitions = std::max(policy.partitions.value_or(before), before) - before;
   if (auto refusal = check_policy(facts, policy, new_partitions))
     return tl::unexpected{*std::move(refusal)};
-  const auto members = members_to_store(facts, &row->policy, policy);
+  const auto members = members_to_store(facts, &row->policy, request);
   if (auto refusal = check_compaction_settings(row->policy.settings, members.settings))
     return tl::unexpected{*std::move(refusal)};
   auto planned = facts.topics.plan_set_policy(id, members);

@@ -41,6 +41,8 @@ struct topic_facts {
   node_room room{};
   bool has_bucket = false;
   wire::retention usual_limits{}; ///< These limits hold for topics without any of their own.
+  /// Rule for the size limits that Kafka's clients set. An upgraded cluster has none by default.
+  std::string_view default_retention_rule{};
 };
 
 /// Refuses a name with a dot while nodes may run that stop reading `__meta` at such a name.

@@ -9,6 +9,7 @@
 #include "wire/known_settings.hpp"
 #include "wire/mirror_rows.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::cluster {
 
@@ -73,7 +74,7 @@ judged_settings judge_settings(const wire::topic_settings& effective,
     auto value = wire::without_blanks(each.value);
     if (each.name == "cleanup.policy" && value.empty())
       value = wire::empty_list;
-    if (is_neutral_setting(each.name, value))
+    if (is_neutral_setting(each.name, value) || each.name == wire::retention_rule_setting)
       continue;
     if (const auto why = why_left_out(each.name, value, replicas, tiering); !why.empty())
       leave_out(each.name, value, why);
@@ -108,6 +109,16 @@ judged_settings judge_settings(const wire::topic_settings& effective,
   wire::set(judged.kept, wire::remote_enable_setting, "true");
   wire::set(judged.kept, wire::remote_copy_disable_setting, "true");
   return judged;
+}
+
+void add_retention_rule(wire::topic_settings& kept, const wire::topic_settings& effective,
+                        bool is_from_lance) {
+  if (!wire::has_kafka_size_limit(kept))
+    return;
+  if (!is_from_lance || wire::keeps_at_least(effective))
+    wire::set(kept, wire::retention_rule_setting, wire::at_least_rule);
+  else if (wire::names_retention_rule(effective))
+    wire::set(kept, wire::retention_rule_setting, wire::at_most_rule);
 }
 
 } // namespace lance::cluster

@@ -25,4 +25,9 @@ struct judged_settings {
                                              std::optional<std::uint32_t> replicas,
                                              mirror_tiering tiering = mirror_tiering::no_bucket);
 
+/// Gives a size limit in `kept` the meaning that it has at the source. LANCE before 0.6.0 reports
+/// no rule, so the mirror gets none, and has an upper limit too.
+void add_retention_rule(wire::topic_settings& kept, const wire::topic_settings& effective,
+                        bool is_from_lance);
+
 } // namespace lance::cluster

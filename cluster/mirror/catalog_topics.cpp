@@ -5,6 +5,7 @@
 #include <set>
 
 #include "cluster/mirror/catalog_settings.hpp"
+#include "runtime/formats.hpp"
 #include "wire/remote_settings.hpp"
 
 namespace lance::cluster {
@@ -63,7 +64,8 @@ class catalog_planner {
   }
 
   /// Plans the row and the shape of a selected topic.
-  void shape(std::size_t index, const mirror_result<wire::topic_settings>& effective) {
+  void shape(std::size_t index, const mirror_result<wire::topic_settings>& effective,
+             bool is_from_lance) {
     const auto& [topic, stored] = selected[index];
     const auto local = tables_.topics.find(topic->name);
     const bool exists = local != tables_.topics.end();
@@ -76,8 +78,10 @@ class catalog_planner {
     const auto tiering = exists && wire::is_tiered(local->second.settings) ? mirror_tiering::in_use
                          : tables_.has_bucket ? mirror_tiering::possible
                                               : mirror_tiering::no_bucket;
-    const auto judged = effective ? judge_settings(*effective, replicas, tiering)
-                                  : judged_settings{local->second.settings, stored->left_out};
+    auto judged = effective ? judge_settings(*effective, replicas, tiering)
+                            : judged_settings{local->second.settings, stored->left_out};
+    if (effective && tables_.formats >= runtime::retention_rule_level)
+      add_retention_rule(judged.kept, *effective, is_from_lance);
     if (!replicas && wire::number_in(wire::value_of(judged.kept, "min.insync.replicas")) > 1)
       guessed_.insert(topic->name);
     const auto had = exists ? local->second.logs.size() : 0;
@@ -228,7 +232,7 @@ mirror_result<catalog_round> copy_topics(const wire::mirror_link& link, const mi
   if (!names.empty()) {
     const auto effective = source.settings(names);
     for (std::size_t index = 0; index < names.size(); ++index)
-      planner.shape(index, effective.at(index));
+      planner.shape(index, effective.at(index), is_lance_cluster(catalog->cluster));
   }
   planner.note_unlisted(*catalog, only);
   return planner.commit(catalog->cluster, site);

@@ -30,7 +30,8 @@ struct mirror_tables {
   mirrors table{};
   /// The map has each topic that exists and has a row.
   std::map<std::string, mirrored_topic, std::less<>> topics{};
-  bool has_bucket = false; ///< This node has the section `[remote]`.
+  bool has_bucket = false;   ///< This node has the section `[remote]`.
+  std::uint32_t formats = 0; ///< Format level of the cluster.
 };
 
 struct site_appended {

@@ -2,19 +2,19 @@
 
 #include <algorithm>
 
-#include "storage/remote/remote_row.hpp"
+#include "storage/remote/segment_metadata.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
-/// A versioned bucket has empty pages where it passes the markers of deleted objects.
+/// A versioned bucket returns empty pages while it skips delete markers.
 constexpr unsigned empty_pages_max = 100'000;
 /// A cluster has at most 200,000 logs and 257 internal ones, so these leave room for orphans.
 constexpr std::size_t listed_keys_max = 10'000'000;
 
 tl::unexpected<store_failure> wrong_listing(const std::string& prefix, const char* flaw) {
-  return tl::unexpected{store_failure{store_fault::wrong_answer,
+  return tl::unexpected{store_failure{store_fault::invalid_response,
                                       "the listing of " + shown_store_text(prefix) + ' ' + flaw}};
 }
 
@@ -45,14 +45,14 @@ task<store_outcome> bucket_listing::next() {
 }
 
 task<store_result<std::vector<log_id>>> list_log_folders(bucket_client bucket) {
-  const std::string prefix{storage::logs_folder};
+  const std::string prefix{storage::remote::logs_folder};
   std::vector<log_id> logs;
   for (bucket_listing pages{bucket, {.prefix = prefix, .folders = true}}; pages.has_more();) {
     const auto page = co_await pages.next();
     if (!page)
       co_return tl::unexpected{page.error()};
     for (const auto& folder : page->folders)
-      if (const auto log = storage::log_of_folder(folder))
+      if (const auto log = storage::remote::log_of_folder(folder))
         logs.push_back(*log);
     if (logs.size() > listed_keys_max)
       co_return wrong_listing(prefix, "has too many folders");
@@ -77,4 +77,4 @@ task<store_result<std::vector<state_key>>> list_states(bucket_client bucket, std
   co_return states;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

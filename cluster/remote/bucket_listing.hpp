@@ -1,4 +1,4 @@
-// These courses go through the pages of a listing. Their memory does not grow with the objects.
+// Paginated listings of the bucket, with one page in memory at a time.
 #pragma once
 
 #include <functional>
@@ -8,7 +8,7 @@
 #include "cluster/remote/object_store.hpp"
 #include "cluster/remote/state_object.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 template <class T = void>
 using store_result = tl::expected<T, store_failure>;
@@ -20,21 +20,21 @@ class bucket_listing {
       : bucket_(bucket), query_(std::move(query)) {}
 
   [[nodiscard]] bool has_more() const noexcept { return has_more_; }
-  /// Returns the next page, which may be empty. The caller may delete the keys of earlier pages.
-  /// A store that repeats keys, or lists foreign ones, gives the fault wrong_answer.
+  /// Returns the next page, which may be empty. The caller may delete the keys of earlier pages. A
+  /// store that repeats keys, or lists foreign ones, gives the fault invalid_response.
   task<store_outcome> next();
 
  private:
   bucket_client bucket_;
   list_query query_;
-  std::string last_; ///< The pages so far end with this key or folder.
+  std::string last_; ///< Greatest key or folder seen so far.
   unsigned empty_pages_ = 0;
   bool has_more_ = true;
 };
 
 /// Returns the logs that have a folder, in ascending order.
 task<store_result<std::vector<log_id>>> list_log_folders(bucket_client bucket);
-/// Returns the states in the folder and below it, sorted by their keys' texts.
+/// Lists the state objects below the folder recursively, sorted by key.
 task<store_result<std::vector<state_key>>> list_states(bucket_client bucket, std::string folder);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

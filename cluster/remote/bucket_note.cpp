@@ -4,7 +4,7 @@
 #include "storage/format/layout.hpp"
 #include "wire/byte_layout.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 bucket_note::bucket_note(storage::disk& files, const std::string& data_dir)
     : files_(files), path_(storage::layout::join(data_dir, "bucket")) {
@@ -34,4 +34,4 @@ result<> bucket_note::save() {
   return written;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -1,6 +1,6 @@
-// The file `bucket` of a data directory has the id of the store that the node has last seen in its
-// tables, and says whether the directory was copied since. A copy only reads the bucket until an
-// adoption gives the store another id. A node whose cluster never had a bucket has no such file.
+// The file `bucket` in a data directory records the store id that the node last saw in `__meta`,
+// and whether the directory was cloned since. A clone has read-only access to the bucket until an
+// adoption assigns a new store id. The file is absent if the cluster never had a bucket.
 //
 // The functions block. Their caller holds the directory's lock.
 #pragma once
@@ -11,23 +11,23 @@
 #include "runtime/uuid.hpp"
 #include "storage/disk/file.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 class bucket_note {
  public:
-  /// `files` outlives the note. A file that cannot be read counts as that of a copy.
+  /// `files` outlives the object. If the file is unreadable, the directory is treated as a clone.
   bucket_note(storage::disk& files, const std::string& data_dir);
 
-  /// Call this at a start that has found a copy. The mark is durable on return. Errors: io_failed.
+  /// Durably records that startup has detected a cloned directory. Errors: io_failed.
   result<> mark_as_copy();
-  /// The node's complete tables have this id, which is not nil. After an error (io_failed) the next
-  /// call writes the file again.
+  /// Records the non-nil store id of the fully replayed `__meta`. After an error (io_failed) the
+  /// next call retries the write.
   result<> follow(const uuid& store);
   [[nodiscard]] bool is_copy() const noexcept { return content_.is_copy; }
 
  private:
   struct content {
-    uuid store{}; ///< The id is nil without a readable file.
+    uuid store{}; ///< Nil if the file is missing or unreadable.
     bool is_copy = false;
     static void layout(auto& self, auto& io) { io.all(self.store, self.is_copy); }
   };
@@ -39,4 +39,4 @@ class bucket_note {
   bool is_saved_ = true;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

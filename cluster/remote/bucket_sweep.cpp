@@ -6,27 +6,27 @@
 #include "cluster/remote/compacted_sweep.hpp"
 #include "cluster/remote/state_uploads.hpp"
 #include "storage/format/layout.hpp"
-#include "storage/remote/remote_row.hpp"
+#include "storage/remote/segment_metadata.hpp"
 #include "storage/remote/trailer.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
-/// The other half of the class's requests stays free for the owner and the states.
+/// Leaves half of the control requests for `owner` and the snapshots.
 constexpr std::size_t logs_swept_at_once = requests_at_once(request_class::control) / 2;
-/// A round ends after so many failures, because the store is probably away.
+/// Failures that end a round, because the store is probably unavailable.
 constexpr unsigned sweep_failures_max = 8;
-/// A start usually passes one or two objects, and the page is to show the first one that stays.
+/// The log start usually advances by one or two objects, so a small first page is enough.
 constexpr std::size_t first_swept_page = 32;
 
-// All keys of objects that begin with this batch or a later one sort behind the text.
+// Returns a lower bound for the keys of the segments that begin at or after `first`.
 std::string text_before_batch(log_id log, batch_number first) {
-  return storage::folder_of_log(log) + storage::layout::number_text(first.value);
+  return storage::remote::folder_of_log(log) + storage::layout::number_text(first.value);
 }
 
 list_query query_of_range(log_id log, swept_range range) {
-  list_query query{.prefix = storage::folder_of_log(log)};
+  list_query query{.prefix = storage::remote::folder_of_log(log)};
   if (range.first != batch_number{})
     query.after = text_before_batch(log, range.first);
   if (range.end != swept_range::whole_folder)
@@ -56,9 +56,9 @@ task<store_result<std::vector<listed_object>>> range_listing::next() {
   auto& objects = page->objects;
   passed_ =
       !is_whole && !objects.empty() && objects.back().key > text_before_batch(log_, range_.end);
-  const auto compacted = storage::folder_of_log(log_) + "compacted/";
+  const auto compacted = storage::remote::folder_of_log(log_) + "compacted/";
   std::erase_if(objects, [&](const listed_object& each) {
-    if (const auto key = storage::parse_segment_key(each.key)) {
+    if (const auto key = storage::remote::parse_segment_key(each.key)) {
       has_later_segment_ = has_later_segment_ || key->end > range_.end;
       return key->first < range_.first || key->end > range_.end;
     }
@@ -68,8 +68,8 @@ task<store_result<std::vector<listed_object>>> range_listing::next() {
 }
 
 bool bucket_sweep::may_delete() const {
-  return watch_.may_write() && watch_.facts()->leads &&
-         watch_.facts()->ownership.store == view_->ownership.store;
+  return watch_.may_write() && watch_.state()->leads &&
+         watch_.state()->ownership.store == view_->ownership.store;
 }
 
 task<> bucket_sweep::round(std::shared_ptr<const bucket_view> view) {
@@ -77,7 +77,7 @@ task<> bucket_sweep::round(std::shared_ptr<const bucket_view> view) {
     view_ = std::move(view);
     follow_view();
   }
-  const bool lists = loop_.clock().steady_ns() >= std::min(listing_due_ns_, full_due_ns_);
+  const bool lists = scheduler_.clock().steady_ns() >= std::min(listing_due_ns_, full_due_ns_);
   if (may_delete() && (lists || !due_logs().empty())) {
     const bool confirmed = co_await watch_.confirm();
     if (!confirmed || !may_delete())
@@ -93,7 +93,7 @@ task<> bucket_sweep::round(std::shared_ptr<const bucket_view> view) {
       kept_.size() + static_cast<std::size_t>(std::ranges::count_if(view_->logs, has_older)));
 }
 
-// One listing finds the folders of deleted logs, also of those that no view has had.
+// One listing finds the folders of deleted logs, even those created and deleted between two views.
 void bucket_sweep::follow_view() {
   if (view_->ids_gone() != ids_gone_ || view_->kept != kept_ranges_)
     listing_due_ns_ = 0;
@@ -103,7 +103,7 @@ void bucket_sweep::follow_view() {
   for (const auto& each : view_->logs)
     if (each.is_copied && !folders_.contains(each.log)) // The first listing shows what exists.
       folders_[each.log] = {full_due_ns_ == 0 ? range_to_sweep(*view_, each.log) : swept_range{},
-                            forever_ns};
+                            runtime::forever_ns};
   for (const auto& [log, known] : folders_)
     follow(log, false);
 }
@@ -118,11 +118,11 @@ void bucket_sweep::follow(log_id log, bool is_due) {
                  known.awaited <= living->first_record))
     known.due_ns = 0;
   if (range.is_empty())
-    known.due_ns = forever_ns;
+    known.due_ns = runtime::forever_ns;
 }
 
 task<> bucket_sweep::list_folders() {
-  const auto now_ns = loop_.clock().steady_ns();
+  const auto now_ns = scheduler_.clock().steady_ns();
   const auto listed = co_await list_log_folders(bucket_);
   if (!listed)
     co_return;
@@ -137,15 +137,15 @@ task<> bucket_sweep::list_folders() {
       kept_.push_back(log);
     follow(log, is_full);
   }
-  // A listing that a change has caused is followed by a late one.
+  // Repeat a listing that a change has triggered, to catch delayed PUTs.
   if (listing_due_ns_ <= now_ns)
-    listing_due_ns_ = listing_due_ns_ == 0 ? now_ns + late_ns_ : forever_ns;
+    listing_due_ns_ = listing_due_ns_ == 0 ? now_ns + late_ns_ : runtime::forever_ns;
   if (is_full)
     full_due_ns_ = now_ns + full_listing_ns;
 }
 
 std::vector<log_id> bucket_sweep::due_logs() const {
-  const auto now_ns = loop_.clock().steady_ns();
+  const auto now_ns = scheduler_.clock().steady_ns();
   std::vector<log_id> due;
   for (const auto& [log, known] : folders_)
     if (known.due_ns <= now_ns)
@@ -156,7 +156,7 @@ std::vector<log_id> bucket_sweep::due_logs() const {
 
 task<> bucket_sweep::sweep_logs(std::vector<log_id> logs) {
   failures_ = 0;
-  course_group running{loop_};
+  runtime::task_group running{scheduler_};
   for (const auto log : logs) {
     co_await running.fewer_than(logs_swept_at_once);
     if (failures_ >= sweep_failures_max || !may_delete())
@@ -169,20 +169,21 @@ task<> bucket_sweep::sweep_logs(std::vector<log_id> logs) {
 
 // The result is 0 for an object that a restore cannot use.
 task<store_result<record_number>> bucket_sweep::read_end_record(listed_object object) {
-  const auto key = storage::parse_segment_key(object.key);
-  const auto range = key ? storage::trailer_range(*key, object.size) : std::nullopt;
+  const auto key = storage::remote::parse_segment_key(object.key);
+  const auto range = key ? storage::remote::trailer_range(*key, object.size) : std::nullopt;
   if (!key || !range)
     co_return record_number{};
-  const auto answer = co_await bucket_.get_range(object.key, range->position, range->bytes);
-  if (!answer)
-    co_return tl::unexpected{answer.error()};
-  const auto trailer = storage::decode_trailer(answer->bytes, *key);
-  co_return trailer ? trailer->row.facts.end_record : record_number{};
+  const auto response = co_await bucket_.get_range(object.key, range->position, range->bytes);
+  if (!response)
+    co_return tl::unexpected{response.error()};
+  const auto trailer = storage::remote::decode_trailer(response->bytes, *key);
+  co_return trailer ? trailer->metadata.facts.end_record : record_number{};
 }
 
-// The last object of an emptied log tells a restore which offsets were given out. So it stays until
-// the stored state has the log's first record, which its leader reports behind the start. The late
-// sweep deletes it in any case, because the log may never reach the end of a dead history.
+// A restore derives the end offset of an emptied log from its last object. That object therefore
+// stays until the uploaded snapshot has the log start offset, which the leader reports after the
+// start batch. The delayed sweep deletes it regardless, because the log may never reach the end
+// offset of an abandoned epoch.
 task<> bucket_sweep::sweep_log(log_id log) {
   auto& known = folders_.at(log);
   const auto* living = view_->find(log);
@@ -207,21 +208,21 @@ task<> bucket_sweep::sweep_log(log_id log) {
       if (failures_ >= sweep_failures_max || !may_delete())
         co_return;
       known.expects_late_puts = true;
-      const auto answer = co_await bucket_.remove(each.key);
-      failures_ += answer ? 0U : 1U;
-      has_failed = has_failed || !answer;
+      const auto response = co_await bucket_.remove(each.key);
+      failures_ += response ? 0U : 1U;
+      has_failed = has_failed || !response;
     }
   }
   if (living != nullptr && living->may_have_lists) {
-    const auto now_ms = loop_.clock().wall_ns() / ms_in_ns;
+    const auto now_ms = scheduler_.clock().wall_ns() / ms_in_ns;
     const bool is_swept = co_await sweep_compacted(bucket_, watch_, log, known.range.end, now_ms);
     failures_ += is_swept ? 0U : 1U;
     has_failed = has_failed || !is_swept;
   }
   if (!has_failed)
     known.due_ns = std::exchange(known.expects_late_puts, false)
-                       ? loop_.clock().steady_ns() + late_ns_
-                       : forever_ns;
+                       ? scheduler_.clock().steady_ns() + late_ns_
+                       : runtime::forever_ns;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -1,9 +1,9 @@
-// The sweep deletes the objects that a stored state of `__meta` no longer needs: those that end at
-// or below the start of their log, and those of deleted logs. It leaves alone what the tables keep,
-// and every key that no node can have written. cluster/remote/design.md has the reasons.
+// The sweep is the bucket's garbage collection. Based on an uploaded snapshot of `__meta`, it
+// deletes the objects that end at or before their log start, and those of deleted logs. It skips
+// objects that `__meta` marks as kept, and unrecognized keys. See cluster/remote/design.md.
 //
-// The loop's thread calls it. Its memory is a few words for each folder, and a page for each log
-// that it works on.
+// The scheduler's thread calls it. Its memory is a few words for each folder, and a page for each
+// log that it works on.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "cluster/remote/bucket_listing.hpp"
-#include "cluster/remote/keeper_host.hpp"
+#include "cluster/remote/manager_host.hpp"
 #include "cluster/remote/owner_watch.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 /// The objects of a folder that lie within the batches [first, end) are no longer needed.
 struct swept_range {
@@ -31,14 +31,14 @@ struct swept_range {
 };
 [[nodiscard]] swept_range range_to_sweep(const bucket_view& view, log_id log) noexcept;
 
-/// The class lists the objects of a range, and reads no page behind it.
+/// Lists the objects of a range, and requests no page beyond it.
 class range_listing {
  public:
   range_listing(bucket_client bucket, log_id log, swept_range range);
 
   [[nodiscard]] bool has_more() const noexcept { return !passed_ && pages_.has_more(); }
   task<store_result<std::vector<listed_object>>> next();
-  /// Returns whether the listing has ended, and has shown no segment that ends behind the range.
+  /// Returns whether the listing is complete and found no segment that ends beyond the range.
   [[nodiscard]] bool empties_folder() const noexcept { return !has_more() && !has_later_segment_; }
 
  private:
@@ -49,17 +49,17 @@ class range_listing {
   bool has_later_segment_ = false;
 };
 
-/// One object serves one term of the leader of `__meta`, under one id of the store.
+/// An instance is valid for one term of the `__meta` leader and one store id.
 class bucket_sweep {
  public:
   /// All arguments outlive the object. A folder is listed once more `late_ns` after its sweep.
-  bucket_sweep(course_loop& loop, object_store& store, owner_watch& watch, keeper_host& host,
-               std::uint64_t late_ns)
-      : loop_(loop), bucket_(loop, store, request_class::control), watch_(watch), host_(host),
-        late_ns_(late_ns) {}
+  bucket_sweep(runtime::task_scheduler& scheduler, object_store& store, owner_watch& watch,
+               manager_host& host, std::uint64_t late_ns)
+      : scheduler_(scheduler), bucket_(scheduler, store, request_class::control), watch_(watch),
+        host_(host), late_ns_(late_ns) {}
 
-  /// Does what is due by the view, whose state must be in the bucket. If nothing is, the round
-  /// sends no request. The next round repeats what fails.
+  /// Runs the listings and deletions that are due; sends no request if none is. The snapshot that
+  /// belongs to `view` must be in the bucket. The next round retries failures.
   task<> round(std::shared_ptr<const bucket_view> view);
 
  private:
@@ -67,7 +67,7 @@ class bucket_sweep {
     swept_range range{};
     std::uint64_t due_ns = 0;
     bool expects_late_puts = false; ///< The range has grown since the last sweep of the folder.
-    record_number awaited{};        ///< The last object stays until the view has this first record.
+    record_number awaited{}; ///< Keep the last object until the view's first record reaches this.
   };
 
   [[nodiscard]] bool may_delete() const;
@@ -79,20 +79,20 @@ class bucket_sweep {
   task<> sweep_log(log_id log);
   task<store_result<record_number>> read_end_record(listed_object object);
 
-  course_loop& loop_;
+  runtime::task_scheduler& scheduler_;
   bucket_client bucket_;
   owner_watch& watch_;
-  keeper_host& host_;
+  manager_host& host_;
   const std::uint64_t late_ns_;
   std::shared_ptr<const bucket_view> view_;
-  std::map<log_id, folder> folders_; ///< These logs have a folder, or may get one.
-  std::vector<log_id> kept_;         ///< The last listing has shown these kept folders.
+  std::map<log_id, folder> folders_; ///< Logs that have a folder, or may get one.
+  std::vector<log_id> kept_;         ///< Protected folders found by the last listing.
   std::uint64_t ids_gone_ = 0;
   std::vector<folders_kept> kept_ranges_;
   std::uint64_t listing_due_ns_ = 0;
   std::uint64_t full_due_ns_ = 0;
-  log_id last_begun_{};   ///< The next round continues behind it, so no log blocks the others.
-  unsigned failures_ = 0; ///< So many logs have failed in this round.
+  log_id last_begun_{};   ///< Round-robin cursor, so that a failing log starves no other.
+  unsigned failures_ = 0; ///< Failures in this round.
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -3,8 +3,9 @@
 #include <algorithm>
 
 #include "cluster/entries/entry_layout.hpp"
+#include "runtime/formats.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
@@ -84,6 +85,33 @@ result<bucket_entry> decode_bucket_entry(byte_view bytes) {
                                   [](const auto& each) { return is_sound_bucket_entry(each); });
 }
 
+result<> bucket_table::apply_recovery(const bucket_entry& entry, const auto& is_known) {
+  if (const auto* continued = std::get_if<cluster_continued>(&entry)) {
+    predecessors_.insert(continued->predecessor);
+  } else if (const auto* epochs = std::get_if<epochs_skipped>(&entry)) {
+    if (std::ranges::count(skipped_, *epochs) == 0)
+      skipped_.push_back(*epochs);
+  } else if (const auto* rewind = std::get_if<rewind_kept>(&entry)) {
+    for (const auto& each : rewind->targets)
+      if (is_known(each.log))
+        rewinds_[rewind->group][each.log] = each;
+  } else if (const auto* settled = std::get_if<rewind_settled>(&entry)) {
+    rewinds_.erase(settled->group);
+  } else if (const auto* loss = std::get_if<log_loss_kept>(&entry)) {
+    if (!is_known(loss->log))
+      return fail(errc::topic_not_found);
+    losses_[loss->log] = *loss;
+  } else if (const auto* upload = std::get_if<uploaded_end_kept>(&entry)) {
+    if (!is_known(upload->log))
+      return fail(errc::topic_not_found);
+    if (upload->record == record_number{})
+      uploads_.erase(upload->log);
+    else if (auto& known = uploads_[upload->log]; upload->record > known.record)
+      known = *upload;
+  }
+  return {};
+}
+
 result<> bucket_table::apply(const bucket_entry& entry, const metadata& topics,
                              const topology& places) {
   // A node that runs alone replays its journal without the placements of first partitions.
@@ -91,7 +119,7 @@ result<> bucket_table::apply(const bucket_entry& entry, const metadata& topics,
     return places.find(log) != nullptr || topics.find(topic_id{log.value}) != nullptr;
   };
   if (const auto* ownership = std::get_if<ownership_kept>(&entry)) {
-    if (ownership->history < ownership_.history)
+    if (ownership->epoch < ownership_.epoch)
       return fail(errc::fenced);
     ownership_ = *ownership;
   } else if (const auto* range = std::get_if<folders_kept>(&entry)) {
@@ -117,26 +145,32 @@ result<> bucket_table::apply(const bucket_entry& entry, const metadata& topics,
     if (!is_known(restored->log))
       return fail(errc::topic_not_found);
     auto& rows = restores_[restored->log];
-    std::erase_if(rows, [&](const auto& each) { return each.history >= restored->history; });
+    std::erase_if(rows, [&](const auto& each) { return each.epoch >= restored->epoch; });
     if (rows.size() == restores_of_log_max)
       rows.erase(rows.begin());
     rows.push_back(*restored);
-  } else {
+  } else if (std::holds_alternative<kept_objects_given_up>(entry)) {
     folders_.clear();
     kept_below_.clear();
+  } else {
+    return apply_recovery(entry, is_known);
   }
   return {};
 }
 
 void bucket_table::follow(const topology_entry& entry, const topology& places) {
-  if (!has_bucket())
+  const bool tracks_losses = places.formats() >= runtime::recovery_level;
+  if (!has_bucket() && !tracks_losses)
     return;
-  if (may_lose_batches(entry, places))
-    ++ownership_.history;
+  if (has_bucket() && may_lose_batches(entry, places))
+    ++ownership_.epoch;
   const auto emptied = logs_without_replica(entry, places);
   lost_.insert(emptied.begin(), emptied.end());
-  // The remaining replicas may lack a DeleteRecords, and give its numbers to new records, which a
-  // restore must not hide. Their leader reports the deletion that they do have.
+  if (tracks_losses)
+    for (const auto log : emptied)
+      losses_[log] = {log};
+  // The remaining replicas may have missed a DeleteRecords, and reuse its offsets for new records,
+  // which a restore must not hide. Their leader reports its own log start offset again.
   const auto* placed = std::get_if<log_placed>(&entry);
   if (placed != nullptr && emptied.empty() && !placed->row.lost.empty() &&
       may_lose_batches(entry, places))
@@ -148,6 +182,11 @@ void bucket_table::log_deleted(log_id log) {
   first_records_.erase(log);
   lost_.erase(log);
   restores_.erase(log);
+  losses_.erase(log);
+  uploads_.erase(log);
+  for (auto& [group, targets] : rewinds_)
+    targets.erase(log);
+  std::erase_if(rewinds_, [](const auto& each) { return each.second.empty(); });
 }
 
 encoded_entries bucket_table::snapshot() const {
@@ -165,6 +204,27 @@ encoded_entries bucket_table::snapshot() const {
   for (const auto& [log, rows] : restores_)
     for (const auto& restored : rows)
       entries.push_back(entry_bytes(restored));
+  for (const auto& each : predecessors_)
+    entries.push_back(entry_bytes(cluster_continued{each}));
+  for (const auto& each : skipped_)
+    entries.push_back(entry_bytes(each));
+  for (const auto& [group, targets] : rewinds_)
+    std::ranges::move(rewind_entries(group, targets), std::back_inserter(entries));
+  for (const auto& [log, loss] : losses_)
+    entries.push_back(entry_bytes(loss));
+  for (const auto& [log, upload] : uploads_)
+    entries.push_back(entry_bytes(upload));
+  return entries;
+}
+
+encoded_entries rewind_entries(const std::string& group, const rewind_targets& targets) {
+  encoded_entries entries;
+  for (auto each = targets.begin(); each != targets.end();) {
+    rewind_kept page{group};
+    for (; each != targets.end() && page.targets.size() < rewind_kept::targets_max; ++each)
+      page.targets.push_back(each->second);
+    entries.push_back(entry_bytes(page));
+  }
   return entries;
 }
 
@@ -176,6 +236,14 @@ batch_number bucket_table::kept_below(log_id log) const noexcept {
 record_number bucket_table::first_record(log_id log) const noexcept {
   const auto found = first_records_.find(log);
   return found == first_records_.end() ? record_number{} : found->second;
+}
+
+record_number bucket_table::uploaded_end(log_id log, batch_number start) const noexcept {
+  const auto found = uploads_.find(log);
+  if (found == uploads_.end())
+    return {};
+  const auto& end = found->second;
+  return end.batch > start && end.record > first_record(log) ? end.record : record_number{};
 }
 
 std::vector<log_restored> bucket_table::restores(log_id log) const {
@@ -191,32 +259,32 @@ ownership_kept with_hold(ownership_kept current, bucket_hold why, next_ids next)
   return current;
 }
 
-// Each range comes before its raise, so a skipped id never counts as that of a deleted log.
+// Protect each range before raising the next id, so that a skipped id never looks like a deleted
+// log.
 id_raise plan_id_raise(next_ids from, next_ids next, std::span<const log_id> folders) {
-  next_ids behind;
+  next_ids after;
   for (const auto log : folders)
     if (log.value < internal_logs) {
-      auto& end = log.value < first_partition_log ? behind.topic : behind.partition_log;
+      auto& end = log.value < first_partition_log ? after.topic : after.partition_log;
       end = std::max(end, log.value + 1);
     }
   id_raise raise{
-      {}, {std::max(next.topic, behind.topic), std::max(next.partition_log, behind.partition_log)}};
+      {}, {std::max(next.topic, after.topic), std::max(next.partition_log, after.partition_log)}};
   for (const auto space : {&next_ids::topic, &next_ids::partition_log})
-    if (behind.*space > from.*space)
-      raise.entries.push_back(
-          entry_bytes(folders_kept{log_id{from.*space}, log_id{behind.*space}}));
-  if (behind.topic > next.topic)
-    raise.entries.push_back(encode(metadata_entry{next_topic_id{behind.topic}}));
-  if (behind.partition_log > next.partition_log)
-    raise.entries.push_back(encode(topology_entry{next_partition_log{behind.partition_log}}));
+    if (after.*space > from.*space)
+      raise.entries.push_back(entry_bytes(folders_kept{log_id{from.*space}, log_id{after.*space}}));
+  if (after.topic > next.topic)
+    raise.entries.push_back(encode(metadata_entry{next_topic_id{after.topic}}));
+  if (after.partition_log > next.partition_log)
+    raise.entries.push_back(encode(topology_entry{next_partition_log{after.partition_log}}));
   return raise;
 }
 
 encoded_entries plan_restored_bucket(const bucket_table& table, next_ids next,
-                                     std::span<const log_id> folders, std::uint64_t history) {
+                                     std::span<const log_id> folders, std::uint64_t epoch) {
   auto raise = plan_id_raise(next, next, folders);
   auto held = with_hold(table.ownership(), bucket_hold::new_cluster, raise.next);
-  held.history = std::max(held.history, history);
+  held.epoch = std::max(held.epoch, epoch);
   raise.entries.push_back(entry_bytes(held));
   return std::move(raise.entries);
 }
@@ -233,10 +301,20 @@ encoded_entries plan_reported_start(const bucket_table& table, const topology& p
     return entries;
   auto moved = *placed;
   moved.start = start;
-  // A replay knows an implied placement only after the whole journal, and would refuse its start.
+  // Replay derives implied placements only at the end of the journal, and would reject
+  // log_start_moved for one.
   entries.push_back(encode(places.is_implied(*placed) ? topology_entry{log_placed{moved}}
                                                       : log_start_moved{log, start}));
   return entries;
 }
 
-} // namespace lance::cluster
+encoded_entries plan_reported_upload(const bucket_table& table, const topology& places,
+                                     const uploaded_end_kept& reported) {
+  const auto known = table.uploads().find(reported.log);
+  const auto known_end = known == table.uploads().end() ? record_number{} : known->second.record;
+  if (reported.record <= known_end || places.find(reported.log) == nullptr)
+    return {};
+  return {entry_bytes(reported)};
+}
+
+} // namespace lance::cluster::remote

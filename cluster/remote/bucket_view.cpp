@@ -5,7 +5,7 @@
 #include "runtime/plant.hpp"
 #include "wire/compaction_settings.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 const swept_log* bucket_view::find(log_id log) const noexcept {
   const auto at = std::ranges::lower_bound(logs, log, {}, &swept_log::log);
@@ -42,7 +42,13 @@ bucket_view view_of(const metadata& topics, const topology& places, const bucket
       const auto* first = view.find(log_of(row.topic));
       add(log, first != nullptr && first->is_copied, first != nullptr && first->may_have_lists);
     }
+  view.predecessors = table.predecessors();
+  if (view.ownership.hold == bucket_hold::new_cluster)
+    for (const auto& each : view.logs)
+      if (const auto restores = table.restores(each.log);
+          !restores.empty() && view.ownership.epoch < restores.back().epoch + adoption_epoch_step)
+        view.restored.push_back(restores.back());
   return view;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

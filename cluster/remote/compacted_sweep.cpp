@@ -4,11 +4,11 @@
 #include <set>
 #include <vector>
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
-// Another cluster may have adopted the bucket since the last look at its owner.
+// Rereads `owner` first, because another cluster may have adopted the bucket.
 task<bool> remove_compacted_objects(bucket_client bucket, owner_watch& watch,
                                     std::vector<std::string> keys) {
   if (keys.empty())
@@ -17,8 +17,8 @@ task<bool> remove_compacted_objects(bucket_client bucket, owner_watch& watch,
   for (const auto& key : keys) {
     if (!is_owner || !watch.may_write())
       co_return false;
-    const auto answer = co_await bucket.remove(key);
-    if (!answer)
+    const auto response = co_await bucket.remove(key);
+    if (!response)
       co_return false;
   }
   co_return true;
@@ -32,8 +32,8 @@ task<bool> sweep_superseded(bucket_client bucket, owner_watch& watch, const log_
     co_return true;
   const bool has_aged = what.now_ms >= folder.lists.begin()->first.number + previous_list_ms;
   const std::size_t kept_max = has_aged ? 1 : 2;
-  // Without a second list, the segments are what a restore falls back on. The border of a list of
-  // another history may lie beyond segments that this one needs.
+  // Without a second list, the segments are the fallback of a restore. A list of another epoch may
+  // have a compacted end beyond segments that this epoch needs.
   bool takes_segments = what.takes_segments && folder.lists.size() >= kept_max;
   auto first = what.own_list->start.number;
   auto end = what.own_list->border.number;
@@ -55,7 +55,7 @@ task<bool> sweep_superseded(bucket_client bucket, owner_watch& watch, const log_
     const bool is_intact = list && folder.has_files(key, *list, what.own_list->start.number);
     if (!is_intact && kept == 1)
       co_return false;
-    takes_segments = takes_segments && is_intact && key.history == what.own.history;
+    takes_segments = takes_segments && is_intact && key.epoch == what.own.epoch;
     if (!list)
       continue;
     first = std::max(first, list->start.number);
@@ -65,11 +65,11 @@ task<bool> sweep_superseded(bucket_client bucket, owner_watch& watch, const log_
   }
   for (const auto& [key, object] : folder.files)
     if (!needed.contains(key) &&
-        std::pair{key.history, key.in_term} <= std::pair{what.own.history, what.own.in_term})
+        std::pair{key.epoch, key.in_term} <= std::pair{what.own.epoch, what.own.in_term})
       keys.push_back(text_of(key));
   for (const auto& [key, object] : folder.segments)
     if (takes_segments && key.first >= first && key.end <= end)
-      keys.push_back(storage::text_of(key));
+      keys.push_back(storage::remote::text_of(key));
   co_return co_await remove_compacted_objects(bucket, watch, std::move(keys));
 }
 
@@ -92,7 +92,7 @@ task<bool> sweep_compacted(bucket_client bucket, owner_watch& watch, log_id log,
     if ((*list)->border.number <= start)
       passed_lists.push_back(text_of(each.first));
   }
-  // A log whose compacted part has ended has no leader that deletes the files of failed uploads.
+  // Once the compacted part is deleted, the log's leader no longer cleans up after failed uploads.
   const bool has_ended = passed_lists.size() == folder->lists.size();
   std::vector<std::string> keys;
   for (const auto& [key, object] : folder->files)
@@ -103,4 +103,4 @@ task<bool> sweep_compacted(bucket_client bucket, owner_watch& watch, log_id log,
   co_return co_await remove_compacted_objects(bucket, watch, std::move(keys));
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

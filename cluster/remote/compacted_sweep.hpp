@@ -1,28 +1,28 @@
-// These two courses delete what no restore of a compacted log needs any more. Each deletes only
-// objects that no later list can name, so a request that arrives late does no harm.
+// Garbage collection for compacted logs. Both tasks delete only objects that no future list can
+// reference, so a delayed DELETE is harmless.
 //
-// The loop's thread runs them. Each returns false if a request has failed, or if the node may not
-// write: a repetition then continues.
+// They run on the scheduler's thread. Each returns false if a request failed or the node may not
+// write; a retry continues the work.
 #pragma once
 
 #include "cluster/remote/compacted_keys.hpp"
 #include "cluster/remote/owner_watch.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
-/// The previous list stays for so long, in case that the newest one is corrupted. It must not stay
-/// for ever, because it has the values that compaction has removed since.
+/// Retention of the previous list, the fallback if the newest is corrupted. It is limited because
+/// that list's files contain values that compaction has removed since.
 inline constexpr std::uint64_t previous_list_ms = 24 * 3600 * 1000;
 
 struct superseded_sweep {
-  compacted_key own{}; ///< The leader stores its files under this key.
-  const storage::compacted_list* own_list = nullptr; ///< The leader has these files on its disk.
-  bool takes_segments = false; ///< The log is compacted, so no replica has rows for its segments.
+  compacted_key own{};                               ///< The leader's epoch and term.
+  const storage::compacted_list* own_list = nullptr; ///< The leader's local files.
+  bool takes_segments = false; ///< Also delete segments: no manifest references a compacted log's.
   std::uint64_t now_ms = 0;
 };
 
-/// The leader of the log deletes all but the last two lists, the files that these do not name, and
-/// the segments below their borders. It must not upload files of the log meanwhile.
+/// Runs on the log's leader. Deletes all but the last two lists, the files that these do not
+/// reference, and the segments before both compacted ends. No upload of the log's files may run.
 task<bool> sweep_superseded(bucket_client bucket, owner_watch& watch, const log_folder& folder,
                             superseded_sweep what);
 
@@ -30,4 +30,4 @@ task<bool> sweep_superseded(bucket_client bucket, owner_watch& watch, const log_
 task<bool> sweep_compacted(bucket_client bucket, owner_watch& watch, log_id log, batch_number start,
                            std::uint64_t now_ms);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -1,58 +1,76 @@
-// A log that has lost all its replicas is restored from the bucket before it opens on its next
-// node. If it began empty, it would give the offsets of its objects to other records, and its
-// retention would delete these objects.
+// Restores a log that has lost all its replicas from the bucket, before it opens on its new node.
+// If it started empty, it would reuse the offsets of its remote segments, and its retention would
+// delete them.
 //
-// The courses belong to the loop's thread. A log appears in its directory as a whole, or not at
-// all.
+// Runs on the scheduler's thread. The log's directory appears atomically.
 #pragma once
 
 #include <deque>
 #include <functional>
 #include <memory>
 
-#include "cluster/remote/reading_store.hpp"
+#include "cluster/remote/read_only_store.hpp"
 #include "cluster/remote/restore_log.hpp"
 #include "runtime/cancellable.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
-/// Returns whether the log has no directory, or one that only says where an emptied log is to
-/// begin. The function blocks briefly.
+/// Returns whether the log's directory is missing, or has only the start marker of an emptied log.
+/// Blocks briefly.
 [[nodiscard]] bool awaits_restore(storage::disk& files, const std::string& directory, log_id log);
 
 /// Any thread may cancel a restore. Once cancel() has returned, the directory stays as it is.
-class restore_claim : public runtime::cancellable {};
+class restore_claim : public runtime::cancellable {
+ public:
+  struct bounds {
+    storage::log_place begin{};
+    storage::log_place end{};
+  };
+  std::optional<bounds> restored; ///< Set before lost_log::done reports success.
+  bool begins_empty = false;      ///< Set instead of `restored` for a log that is not copied.
+  bool has_folder = false;        ///< Result of the last successful listing for such a log.
+};
 
 struct lost_log {
   wanted_log wanted{};
   std::string data_dir{};
   std::string directory{};
   node_id self{};
-  uuid store{}; ///< The object `owner` must have this id, which the tables know.
+  uuid store{}; ///< Store id from `__meta`, which `owner` must match.
   std::shared_ptr<restore_claim> claim{};
-  /// The loop's thread calls the function once. After a failure the caller adds the log again.
+  /// The scheduler's thread calls the function once. After a failure the caller adds the log again.
   std::function<void(bool restored)> done{};
-  std::uint32_t piece_bytes = storage::usual_piece_bytes;
+  std::uint32_t chunk_bytes = storage::remote::default_chunk_bytes;
+  /// False if this node's configuration does not copy the log. Records in the bucket are then
+  /// outdated, or the configuration is wrong. Only the operator knows which, so they cause a
+  /// failure.
+  bool is_copied = true;
 };
 
 class lost_logs {
  public:
   /// All arguments outlive the object, and `files` works on any thread.
-  lost_logs(course_loop& loop, object_store& store, storage::disk& files)
-      : store_(loop, store), tools_{loop, store_.client(request_class::load), files},
-        running_(loop) {}
+  lost_logs(runtime::task_scheduler& scheduler, object_store& store, storage::disk& files)
+      : store_(scheduler, store), tools_{scheduler, store_.client(request_class::load), files},
+        without_retries_(scheduler, store, request_class::load), running_(scheduler),
+        probing_(scheduler) {}
 
   void add(lost_log lost);
 
  private:
+  void enqueue(lost_log lost);
+  task<> probe();
   task<> work();
   task<store_result<log_outcome>> restore(const lost_log& lost);
 
-  reading_store store_;
+  read_only_store store_;
   restore_tools tools_;
+  bucket_client without_retries_;
+  std::vector<lost_log> uncopied_;
   std::deque<lost_log> waiting_;
   std::uint64_t restores_ = 0;
-  course_group running_;
+  runtime::task_group running_;
+  runtime::task_group probing_;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

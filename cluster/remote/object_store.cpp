@@ -5,25 +5,26 @@
 
 #include "runtime/check.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
 struct open_store_call {
-  explicit open_store_call(course_loop& loop) noexcept : answered(loop) {}
-  course_event answered;
+  explicit open_store_call(runtime::task_scheduler& scheduler) noexcept : responded(scheduler) {}
+  runtime::task_event responded;
   store_outcome outcome;
 };
 
-task<store_outcome> await_store(course_loop& loop, object_store& store, store_request request) {
-  const auto call = std::make_shared<open_store_call>(loop);
+task<store_outcome> await_store(runtime::task_scheduler& scheduler, object_store& store,
+                                store_request request) {
+  const auto call = std::make_shared<open_store_call>(scheduler);
   store.start(std::move(request), [weak = std::weak_ptr{call}](store_outcome outcome) {
     if (const auto awaited = weak.lock()) {
       awaited->outcome = std::move(outcome);
-      awaited->answered.notify();
+      awaited->responded.notify();
     }
   });
-  co_await call->answered.wait();
+  co_await call->responded.wait();
   co_return std::move(call->outcome);
 }
 
@@ -48,7 +49,7 @@ result<> object_content::read(std::uint64_t position, byte_span into) const {
 
 task<store_outcome> bucket_client::send(store_request request) const {
   request.kind = kind_;
-  return await_store(*loop_, *store_, std::move(request));
+  return await_store(*scheduler_, *store_, std::move(request));
 }
 
 task<store_outcome> bucket_client::head(std::string key) const {
@@ -99,4 +100,4 @@ std::string shown_store_text(std::string_view text, std::size_t bytes_max) {
   return text.size() > bytes_max ? shown + "..." : shown;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

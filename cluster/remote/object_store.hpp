@@ -1,8 +1,8 @@
-// The interface to the store has one function, which S3, a folder and the simulator implement.
-// Courses use it through bucket_client. All keys are relative to the configured prefix.
+// The object store interface, implemented by S3, a local folder and the simulator. Tasks use it
+// through bucket_client. All keys are relative to the configured prefix.
 //
-// No request is retried here. A PUT or DELETE that has failed may still take effect, also much
-// later, and a request may arrive twice: a conditional PUT can fail against its own first copy.
+// This layer does not retry. A failed PUT or DELETE may still take effect, even much later. A
+// request may also arrive twice, so a conditional PUT can conflict with its own duplicate.
 #pragma once
 
 #include <cstdint>
@@ -13,17 +13,19 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/remote/course_loop.hpp"
 #include "runtime/md5.hpp"
+#include "runtime/task_scheduler.hpp"
 #include "storage/disk/file.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
-/// Each class has open requests of its own, so uploads and sweeps never delay a reader.
+using runtime::task;
+
+/// Each class has its own concurrency limit, so uploads and sweeps never delay a reader.
 enum class request_class : std::uint8_t { load, upload, control };
 
-/// Further requests of the class wait in order, without a bound and without a deadline. A caller
-/// therefore keeps about this number open.
+/// Returns the limit of in-flight requests. Further ones wait in an unbounded queue without a
+/// timeout, so callers must limit themselves to about this number.
 [[nodiscard]] constexpr std::size_t requests_at_once(request_class kind) noexcept {
   return kind == request_class::load ? 16 : kind == request_class::upload ? 4 : 8;
 }
@@ -36,9 +38,9 @@ struct object_content {
   std::shared_ptr<storage::file> file{};
   std::uint64_t file_bytes = 0;
   std::vector<std::byte> bytes{};
-  /// The store refuses content with another sum. Content without a file may leave the sum out.
+  /// Content-MD5, which the store verifies. Optional if there is no file.
   std::optional<runtime::md5_digest> md5{};
-  /// The S3 client sends the content evenly, and at most at this rate. 0 means no limit.
+  /// Rate limit for the S3 client; 0 means unlimited.
   std::uint64_t bytes_per_s_max = 0;
 
   [[nodiscard]] std::uint64_t size() const noexcept { return file_bytes + bytes.size(); }
@@ -48,7 +50,7 @@ struct object_content {
 
 struct put_condition {
   bool absent = false; ///< The key must have no object (If-None-Match).
-  /// Unless this is empty, the object must have it (If-Match). MinIO also accepts a missing object.
+  /// Required ETag (If-Match), or empty. MinIO also accepts a missing object.
   std::string etag{};
 };
 
@@ -56,10 +58,10 @@ inline constexpr std::size_t page_entries_max = 1000;
 
 struct list_query {
   std::string prefix{};
-  /// Keys with a slash behind the prefix are then summed up as folders, which end with that slash.
+  /// Uses the delimiter "/", and returns the common prefixes as folders, with their trailing slash.
   bool folders = false;
   std::string after{}; ///< Only greater keys are listed.
-  std::string page{};  ///< The value is empty, or `next_page` of the same query's previous answer.
+  std::string page{};  ///< Continuation token: the previous `next_page`, or empty.
   std::size_t entries_max = page_entries_max;
 };
 
@@ -77,45 +79,47 @@ struct store_request {
 };
 
 struct listed_object {
-  std::string key{}; ///< The key is any text of the store, also one that no node has written.
+  std::string key{}; ///< Untrusted; not necessarily written by a node.
   std::uint64_t size = 0;
-  std::uint64_t modified_ms = 0; ///< The time is that of the store's clock, or 0.
+  std::uint64_t modified_ms = 0; ///< By the store's clock; 0 if unknown.
 };
 
-struct store_answer {
-  std::uint64_t size = 0; ///< HEAD and GET tell the size of the whole object.
-  std::string etag{};     ///< HEAD, GET and PUT tell this opaque name of the object's version.
+struct store_response {
+  std::uint64_t size = 0; ///< Size of the whole object (HEAD, GET).
+  std::string etag{};     ///< Opaque version of the object (HEAD, GET, PUT).
   std::vector<std::byte> bytes{};
   /// Both lists are sorted. A page that is not the last may be empty, and so may a listed folder.
   std::vector<listed_object> objects{};
   std::vector<std::string> folders{};
-  std::string next_page{}; ///< The text is empty on the last page.
+  std::string next_page{};  ///< Continuation token; empty on the last page.
+  std::string encryption{}; ///< Server-side encryption that the store reports (HEAD, GET, PUT).
 };
 
 enum class store_fault : std::uint8_t {
-  /// A GET has got NoSuchKey, or a HEAD has got 404. The latter proves nothing: it has no body, and
-  /// is also the answer to a wrong bucket or access key. A DELETE of a missing object succeeds.
+  /// NoSuchKey for a GET, or 404 for a HEAD. The latter is ambiguous: it has no body, and may also
+  /// mean a wrong bucket or access key. A DELETE of a missing object succeeds.
   missing,
-  refused,      ///< The store rejects the credentials, the bucket, the region or the MD5.
-  precondition, ///< The condition of a PUT does not hold.
-  unreachable,  ///< The connection has failed, the time has passed, or the store is overloaded.
-  wrong_answer, ///< The answer is too long, too short, of another range, or not that of S3.
-  local,        ///< This node has no credentials, cannot read the file, or has no valid key.
+  refused,          ///< The store rejects the credentials, the bucket, the region or the MD5.
+  precondition,     ///< The condition of a PUT does not hold, or the store does not support it.
+  unreachable,      ///< Connection failure, timeout or overloaded store.
+  invalid_response, ///< Wrong length, wrong range, or not an S3 response.
+  local,            ///< Missing credentials, unreadable file or invalid key.
 };
 
 /// The texts are short printable ASCII without secrets.
 struct store_failure {
   store_fault fault = store_fault::unreachable;
-  std::string sentence{}; ///< The sentence names the request and the store's answer.
-  std::string remedy{};   ///< The text says what an operator can do, and may be empty.
-  std::string code{};     ///< The word is the store's own, such as AccessDenied, if it sent one.
+  std::string sentence{}; ///< Error message with the request and the response.
+  std::string remedy{};   ///< Advice for the operator; may be empty.
+  std::string code{};     ///< S3 error code such as AccessDenied, if any.
 };
 
-using store_outcome = tl::expected<store_answer, store_failure>;
+using store_outcome = tl::expected<store_response, store_failure>;
 
 class object_store {
  public:
-  /// Calls `done` once on the loop's thread, perhaps before it returns, or never if the node stops.
+  /// Calls `done` once on the scheduler's thread, perhaps before it returns, or never if the node
+  /// stops.
   virtual void start(store_request request, std::function<void(store_outcome)> done) = 0;
 
  protected:
@@ -123,11 +127,12 @@ class object_store {
 };
 
 /// A client sends the requests of one class, and may be copied and destroyed at any time. The
-/// request of a course that is destroyed continues, and its answer is dropped.
+/// request of a task that is destroyed continues, and its response is dropped.
 class bucket_client {
  public:
-  bucket_client(course_loop& loop, object_store& store, request_class kind) noexcept
-      : loop_(&loop), store_(&store), kind_(kind) {}
+  bucket_client(runtime::task_scheduler& scheduler, object_store& store,
+                request_class kind) noexcept
+      : scheduler_(&scheduler), store_(&store), kind_(kind) {}
 
   task<store_outcome> head(std::string key) const;
   task<store_outcome> get(std::string key, std::uint64_t bytes_max) const;
@@ -141,7 +146,7 @@ class bucket_client {
  private:
   task<store_outcome> send(store_request request) const;
 
-  course_loop* loop_;
+  runtime::task_scheduler* scheduler_;
   object_store* store_;
   request_class kind_;
 };
@@ -149,7 +154,7 @@ class bucket_client {
 /// Returns the content of an object that is in memory.
 [[nodiscard]] object_content content_of(byte_view bytes);
 
-/// Returns text of the store for a message: printable ASCII, and at most `bytes_max` of it.
+/// Sanitizes untrusted text for a message: printable ASCII, truncated to `bytes_max`.
 [[nodiscard]] std::string shown_store_text(std::string_view text, std::size_t bytes_max = 200);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

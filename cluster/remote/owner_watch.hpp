@@ -1,8 +1,7 @@
-// The watch says whether this node may change the bucket, or trust it with the only copy of a
-// segment. It compares the object `owner` with the tables of `__meta`, and reads that object again
-// in each interval. Reads of rows need no permission.
+// Decides whether this node may write to the bucket, or rely on it for the only copy of a segment.
+// It polls the `owner` object and compares it with `__meta`. Reading needs no permission.
 //
-// The loop's thread calls all functions.
+// The scheduler's thread calls all functions.
 #pragma once
 
 #include <cstdint>
@@ -14,48 +13,51 @@
 #include "cluster/remote/owner_object.hpp"
 #include "wire/remote_report.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
-/// A node has these facts once its tables are complete at format level 5.
-struct bucket_facts {
+/// Available once the node has replayed `__meta`, from format level 5 on.
+struct bucket_state {
   uuid cluster{};
   ownership_kept ownership{};
   bool is_copy = false;         ///< The data directory is a copy that awaits an adoption.
-  std::optional<term> leads{};  ///< The node leads `__meta` in this term, and may plan.
-  std::uint32_t group_logs = 0; ///< `__groups` has so many logs.
-  friend bool operator==(const bucket_facts&, const bucket_facts&) = default;
+  std::optional<term> leads{};  ///< Set while the node is the active leader of `__meta`.
+  std::uint32_t group_logs = 0; ///< Number of `__groups` logs.
+  /// Whether the cluster may write the formats of runtime::recovery_level.
+  bool has_recovery_level = true;
+  friend bool operator==(const bucket_state&, const bucket_state&) = default;
 };
 
 class owner_watch {
  public:
-  /// The loop and the store outlive the watch. `interval_ns` is remote.state_s.
-  owner_watch(course_loop& loop, object_store& store, std::uint64_t interval_ns);
+  /// The scheduler and the store outlive the watch. `interval_ns` is remote.state_s.
+  owner_watch(runtime::task_scheduler& scheduler, object_store& store, std::uint64_t interval_ns);
 
-  /// The course never ends.
+  /// Polls `owner` forever.
   task<> run();
-  /// Without facts the node only reads.
-  void set_facts(const std::optional<bucket_facts>& facts);
-  /// The watch calls the function after each change of the facts, and after each read of `owner`.
+  /// Without a state, access is read-only.
+  void set_state(const std::optional<bucket_state>& state);
+  /// Registers a callback that runs after each change of the state and each read of `owner`.
   void on_change(std::function<void()> listener) { listener_ = std::move(listener); }
 
-  /// Ask right before each PUT and DELETE, and before a segment is offloaded. The permission
-  /// expires if `owner` could not be read for two intervals and a minute.
+  /// Check this right before each PUT, DELETE and offload. The permission is a lease: it expires if
+  /// `owner` could not be read for two intervals plus a minute.
   [[nodiscard]] bool may_write() const { return standing() == wire::remote_standing::owner; }
   /// Waits until may_write() holds.
   task<> permission();
-  /// Returns the number of the history for a new object. It is at least 1 while may_write() holds.
-  [[nodiscard]] std::uint64_t history() const noexcept {
-    return facts_ ? facts_->ownership.history : 0;
+  /// Returns the bucket epoch for new objects, which is at least 1 while may_write() holds.
+  [[nodiscard]] std::uint64_t epoch() const noexcept {
+    return state_ ? state_->ownership.epoch : 0;
   }
-  /// Reads `owner` now, and returns the store's answer.
+  /// Reads `owner` now, and returns the store's response.
   task<store_outcome> read();
   /// Reads `owner` now. Returns true if that has succeeded, and may_write() holds.
   task<bool> confirm();
-  /// The cluster has no bucket yet and cannot claim this one, which has objects already.
+  /// Records that the first claim failed because the bucket is not empty.
   void note_occupied();
 
+  [[nodiscard]] std::uint64_t interval_ns() const noexcept { return interval_ns_; }
   [[nodiscard]] wire::remote_standing standing() const;
-  [[nodiscard]] const std::optional<bucket_facts>& facts() const noexcept { return facts_; }
+  [[nodiscard]] const std::optional<bucket_state>& state() const noexcept { return state_; }
   /// Returns the content of `owner`, if the last read has found a valid one.
   [[nodiscard]] std::optional<bucket_owner> found() const {
     return last_ ? last_->owner : std::nullopt;
@@ -68,20 +70,20 @@ class owner_watch {
     std::optional<bucket_owner> owner{};
   };
 
-  [[nodiscard]] wire::remote_standing judge_reading() const;
+  [[nodiscard]] wire::remote_standing validate_owner() const;
   void changed();
 
-  course_loop& loop_;
+  runtime::task_scheduler& scheduler_;
   bucket_client bucket_;
   const std::uint64_t interval_ns_;
-  std::optional<bucket_facts> facts_;
+  std::optional<bucket_state> state_;
   std::optional<reading> last_;
   std::uint64_t reads_begun_ = 0;
-  std::uint64_t reads_outdated_ = 0; ///< The answers to so many first reads no longer count.
+  std::uint64_t reads_outdated_ = 0; ///< Responses to reads up to this number are stale.
   bool is_occupied_ = false;
-  course_event read_due_;
-  course_event granted_;
+  runtime::task_event read_due_;
+  runtime::task_event granted_;
   std::function<void()> listener_;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -6,36 +6,36 @@
 #include <tuple>
 
 #include "runtime/plant.hpp"
-#include "storage/remote/remote_list.hpp"
+#include "storage/remote/manifest.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
 using segments_by_batch = std::multimap<batch_number, const stored_segment*>;
 
-// A dead history may have the higher term, because its cluster went on with its elections.
+// The epoch ranks first: an abandoned epoch may have a higher term if its cluster kept running.
 auto rank_in_chain(const stored_segment& one) noexcept {
   const bool by_term = runtime::planted(runtime::plant::remote_restore_by_term);
-  return std::tuple{by_term ? 0 : one.history, one.row.last_term, one.end().number};
+  return std::tuple{by_term ? 0 : one.epoch, one.metadata.last_term, one.end().number};
 }
 
-// A repair changes the checksum of a segment, before or after the upload of the next one. So a
-// link that differs in nothing else counts where there is no exact one.
+// A repair changes a segment's checksum, before or after the next segment is uploaded. If there is
+// no exact link, one that differs only in the checksum is therefore accepted.
 bool is_linked_to(const stored_segment& before, const stored_segment& after, bool exact) noexcept {
-  return before.end() == after.begin() && before.row.last_term <= after.row.first_term &&
-         (after.previous_crc.value_or(before.row.last_crc) == before.row.last_crc ||
-          (!exact && before.history == after.history));
+  return before.end() == after.begin() && before.metadata.last_term <= after.metadata.first_term &&
+         (after.previous_crc.value_or(before.metadata.last_crc) == before.metadata.last_crc ||
+          (!exact && before.epoch == after.epoch));
 }
 
-// Returns whether the segment can lie in front of a gap that ends at `after`.
-bool fits_in_front(const stored_segment& one, const stored_segment* after) noexcept {
+// Returns whether the segment can lie before a gap that ends at `after`.
+bool fits_before(const stored_segment& one, const stored_segment* after) noexcept {
   if (after == nullptr)
     return true;
   const auto from = one.end();
   const auto to = after->begin();
   return from.number < to.number && from.offset <= to.offset && from.record <= to.record &&
-         one.row.last_term <= after->row.first_term;
+         one.metadata.last_term <= after->metadata.first_term;
 }
 
 const stored_segment* best_of_chain(auto first, auto last, auto fits) {
@@ -56,19 +56,19 @@ const stored_segment* best_link_at(const segments_by_batch& among, batch_number 
              : best_of_chain(from, to, [&](const auto& one) { return is_linked(one, false); });
 }
 
-// The bucket may have a repaired segment also as it was before.
+// Prefers the intact original of a repaired segment, if the bucket has both.
 const stored_segment& intact_twin_of(const stored_segment& one, const segments_by_batch& by_end) {
   const auto [from, to] = by_end.equal_range(one.end().number);
   const auto* twin = best_of_chain(from, to, [&](const stored_segment& other) {
-    return one.has_lost && !other.has_lost && other.row.facts == one.row.facts;
+    return one.has_lost && !other.has_lost && other.metadata.facts == one.metadata.facts;
   });
   return twin != nullptr ? *twin : one;
 }
 
 } // namespace
 
-// A segment has the history of its upload, and uploads overtake each other. So a segment of a lower
-// history may well continue the last one of the highest.
+// A segment carries the epoch of its upload, and uploads finish out of order. A segment of a lower
+// epoch may therefore follow the last one of the highest epoch.
 std::vector<stored_segment> choose_chain(const std::vector<stored_segment>& found) {
   segments_by_batch by_begin;
   segments_by_batch by_end;
@@ -77,9 +77,9 @@ std::vector<stored_segment> choose_chain(const std::vector<stored_segment>& foun
     by_end.emplace(each.end().number, &each);
   }
   std::deque<stored_segment> chain;
-  for (std::size_t runs = 0; runs < storage::remote_gaps_max; ++runs) {
+  for (std::size_t runs = 0; runs < storage::remote::gaps_max; ++runs) {
     const auto* after = chain.empty() ? nullptr : &chain.front();
-    const auto fits = [after](const stored_segment& one) { return fits_in_front(one, after); };
+    const auto fits = [after](const stored_segment& one) { return fits_before(one, after); };
     const stored_segment* last = nullptr;
     for (const auto* next = best_of_chain(by_end.begin(), by_end.end(), fits); next != nullptr;) {
       last = next;
@@ -99,4 +99,4 @@ std::vector<stored_segment> choose_chain(const std::vector<stored_segment>& foun
   return {chain.begin(), chain.end()};
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -1,31 +1,36 @@
-// The course restores a cluster from its bucket, as `lance new-cluster --from-bucket` does. It
-// writes the directories of the partitions, and returns the entries of the internal logs. It never
-// changes the bucket, so it may run beside the living cluster. design.md has the reasons.
+// The task restores a cluster from its bucket, as `lance new-cluster --from-bucket` does. It writes
+// the directories of the partitions, and returns the entries of the internal logs. It never changes
+// the bucket, so it may run beside the running cluster. design.md has the reasons.
 //
-// The course has the tables in memory, and the rows of the few logs that it works on.
+// Memory use: the metadata tables, and the manifests of the few logs in progress.
 #pragma once
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "cluster/remote/restore_report.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 struct restore_request {
   node_id self{}; ///< This node gets the only replica of each log.
-  /// Without a data directory the course writes nothing, and downloads no record.
+  /// Unset for a dry run, which writes nothing and downloads no records.
   std::optional<std::string> data_dir{};
-  std::uint64_t seed = 0; ///< The number is random.
-  std::uint32_t piece_bytes = storage::usual_piece_bytes;
+  std::uint64_t seed = 0; ///< Random seed for new producer ids.
+  std::uint32_t chunk_bytes = storage::remote::default_chunk_bytes;
   bool copies_all = false; ///< The lost cluster had `copy_all`, so it copied untiered topics too.
-  /// The course calls the function when it has found the states, and before it writes. The data
-  /// directory must exist then, without logs.
+  /// Called after the snapshots are found and before the first write. On return the data directory
+  /// must exist and contain no logs.
   std::function<store_result<>()> prepare{};
-  /// The course calls the function after each partition.
+  /// Called after each partition.
   std::function<void(std::size_t done, std::size_t all)> progress{};
+  std::optional<uuid> cluster{}; ///< By default the owner of the prefix is restored.
+  bool skips_unreadable = false;
+  std::set<std::string> rewound_groups{};
+  rewind_choice other_groups = rewind_choice::undecided;
 };
 
 struct restored_cluster {
@@ -35,9 +40,10 @@ struct restored_cluster {
   std::vector<encoded_entries> groups{};
 };
 
-/// The first three arguments outlive the course. After a failure the directory has any part of the
-/// logs, and a repetition begins by deleting them.
-task<store_result<restored_cluster>> restore_cluster(course_loop& loop, object_store& store,
-                                                     storage::disk& files, restore_request request);
+/// The first three arguments outlive the task. A failure may leave some logs in the directory; a
+/// retry must delete them first.
+task<store_result<restored_cluster>> restore_cluster(runtime::task_scheduler& scheduler,
+                                                     object_store& store, storage::disk& files,
+                                                     restore_request request);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -8,11 +8,11 @@
 #include "runtime/plant.hpp"
 #include "wire/remote_settings.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
-// An entry that does not fit its table changes nothing, as on a node that runs.
+// An entry that its table rejects is ignored, as on a running node.
 result<> apply_decoded(auto& table, const auto& decoded, const auto&... others) {
   return decoded.map([&](const auto& entry) { (void)table.apply(entry, others...); });
 }
@@ -22,8 +22,8 @@ void append_entries(encoded_entries& to, encoded_entries more) {
 }
 
 bool has_ended_tiering(const topic& row) {
-  return std::ranges::count(row.policy.settings, wire::remote_ended_setting,
-                            &wire::topic_setting::name) > 0;
+  const auto settings = wire::remote_settings_of(row.policy.settings, {}, {.has_bucket = true});
+  return settings && settings->has_ended;
 }
 
 partition_in_restore* find_in_restore(auto& partitions, topic_partition at) {
@@ -46,15 +46,20 @@ std::optional<group_entry> without_members(const group_table::group_state& group
   return group_kept{std::move(row)};
 }
 
-// A consumer would wait for a leader with a committed epoch that the restored log has not reached.
+// Clamps a committed offset to the restored log. Clears a leader epoch that the log has not
+// reached, because the consumer would wait for it.
 partition_offset fitted_offset(partition_offset offset, partition_in_restore& partition) {
   const auto& log = partition.restored.found;
   if (offset.leader_epoch && *offset.leader_epoch >= log.next_term.value)
     offset.leader_epoch.reset();
-  if (offset.is_negative() ||
-      !partition.moves_back(offset.offset, offset.record.value_or(record_number{})))
+  if (offset.is_negative())
     return offset;
-  // In another history the same record may lie at a lower byte offset.
+  // Before the start of an empty log, `auto.offset.reset=latest` would skip its first new records.
+  if (!log.has_objects() && offset.record && *offset.record < log.end.record)
+    return {offset.at, log.end.offset, log.end.record, {}, offset.metadata};
+  if (!partition.moves_back(offset.offset, offset.record.value_or(record_number{})))
+    return offset;
+  // In another epoch the same record may lie at a lower byte offset.
   offset.unplaced = offset.record && *offset.record < log.end.record;
   offset.verified = false;
   offset.offset = offset.unplaced ? log.begin.offset : log.end.offset;
@@ -66,7 +71,7 @@ partition_offset fitted_offset(partition_offset offset, partition_in_restore& pa
 
 } // namespace
 
-// A client may commit any number, and a log cannot begin at each of them.
+// Clients may commit any offset; ignore those that are too large for a log start.
 void partition_in_restore::note_position(byte_offset offset, record_number record) noexcept {
   if (std::max(offset.value, record.value) > wire::log_begin_max)
     return;
@@ -98,8 +103,11 @@ result<> restored_meta::take(const std::vector<std::byte>& entry, node_id self) 
   const auto kind = kind_of(entry);
   if (!kind)
     return tl::unexpected{kind.error()};
-  if (*kind == entry_kind::remote_log_lost) // The restore does for all logs what that entry asks.
-    return {};
+  if (*kind == entry_kind::remote_log_lost || *kind == entry_kind::log_loss_kept)
+    return {}; // Obsolete, because all logs are being restored.
+  // The restore reads these entries, but the new cluster gets its own rewinds and uploaded ends.
+  if (*kind == entry_kind::rewind_kept || *kind == entry_kind::uploaded_end_kept)
+    return apply_decoded(bucket_, decode_bucket_entry(entry), topics_, places_);
   result<> done = fail(errc::bad_format);
   switch (family_of(*kind)) {
   case entry_family::topology:
@@ -130,7 +138,7 @@ result<> restored_meta::take(const std::vector<std::byte>& entry, node_id self) 
   return done;
 }
 
-// The tables become those of a node that has always run alone, whose internal logs are new.
+// Rewrites the topology for a single node with new internal logs.
 result<> restored_meta::take_place(topology_entry entry, node_id self) {
   const auto* throttles = std::get_if<throttles_kept>(&entry);
   if (std::holds_alternative<node_kept>(entry) ||
@@ -167,10 +175,9 @@ partitions_in_restore restored_meta::partitions(bool copies_all) const {
       const auto start = placed != nullptr ? placed->start : batch_number{1};
       auto wanted = wanted_log_of(row, partition, log, start, bucket_);
       const bool is_copied = copies_all || wire::is_tiered(row.policy.settings);
-      // Only `copy_all` uploads a topic that was never tiered. The operator may have forgotten that
-      // key here, so such a topic gets its records, of which the bucket has the only copy.
-      wanted.is_outdated = !is_copied && has_ended_tiering(row);
-      made[{row.id, partition}] = {std::move(wanted), {row.name, partition}, is_copied};
+      // Each topic gets its objects, whatever its settings are now: they may be the only copy.
+      made[{row.id, partition}] = {
+          std::move(wanted), {row.name, partition}, is_copied, has_ended_tiering(row)};
     }
   };
   add(topics_.default_topic());
@@ -195,19 +202,17 @@ void restored_meta::count(restore_report& report) const {
 }
 
 encoded_entries restored_meta::finish(partitions_in_restore& partitions,
-                                      std::span<const log_id> folders, std::uint64_t history,
+                                      std::span<const log_id> folders, std::uint64_t epoch,
                                       std::uint64_t seed) && {
-  // Each table has its placements before the entries of the bucket, which need them.
-  const auto behind_topics = std::ranges::find_if(entries_, [](const auto& entry) {
+  // Placements must precede the bucket entries, which refer to them.
+  const auto after_topics = std::ranges::find_if(entries_, [](const auto& entry) {
     return family_of(*kind_of(entry)) != entry_family::metadata;
   });
   const auto places = places_.snapshot();
-  entries_.insert(behind_topics, places.begin(), places.end());
-  // The setting `lance.remote.ended` would make a topic delete its restored remote parts. A topic
-  // that begins empty keeps the setting, so that a later restore leaves its objects out too.
+  entries_.insert(after_topics, places.begin(), places.end());
+  // All restored records are remote, so the end of tiering must not delete them a second time.
   for (const auto& [id, row] : topics_.topics())
-    if (const auto* first = find_in_restore(partitions, {id, 0});
-        has_ended_tiering(row) && (first == nullptr || !first->wanted.is_outdated)) {
+    if (has_ended_tiering(row)) {
       policy_changed change{id, {}};
       change.members.settings = {{std::string{wire::remote_ended_setting}, {}}};
       entries_.push_back(encode(metadata_entry{std::move(change)}));
@@ -218,8 +223,8 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
         each.offset = partition->restored.found.end.offset;
       entries_.push_back(encode(offset_entry{each}));
     }
-  // A target may have later batches of the tee's producer, and would take new ones for duplicates.
-  // The seed is random, so ids that follow each other are as unlikely to be in use as any others.
+  // Tees get new producer ids: a target may have seen later sequences, and would drop new batches
+  // as duplicates. The seed is random, so consecutive ids are as unlikely to collide as any others.
   for (auto [id, row] : tees_.rows()) {
     auto* partition = find_in_restore(partitions, {row.topic, row.partition});
     const bool moves = partition != nullptr && partition->moves_back(row.cursor.offset);
@@ -233,15 +238,15 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
   for (const auto& [at, partition] : partitions) {
     const auto log = partition.wanted.log;
     const auto& found = partition.restored.found;
-    entries_.push_back(encode(bucket_entry{log_restored{log, found.end.number, history}}));
+    entries_.push_back(encode(bucket_entry{log_restored{log, found.end.number, epoch}}));
     if (found.older_objects_below)
       entries_.push_back(encode(bucket_entry{older_objects_kept{log, *found.older_objects_below}}));
-    // The outdated records stay hidden from later restores, also if the topic is copied again.
-    if (found.older_objects_below && partition.wanted.is_outdated)
-      entries_.push_back(encode(bucket_entry{first_record_kept{log, found.end.record}}));
+    // An archived object may become readable again, and is the only copy of its records.
+    if (partition.wanted.skips_unreadable && !found.corrupted.empty())
+      entries_.push_back(encode(bucket_entry{folders_kept{log, log_id{log.value + 1}}}));
   }
   append_entries(entries_,
-                 plan_restored_bucket(bucket_, next_ids_of(topics_, places_), folders, history));
+                 plan_restored_bucket(bucket_, next_ids_of(topics_, places_), folders, epoch));
   return std::move(entries_);
 }
 
@@ -280,7 +285,7 @@ void restored_groups::count(restore_report& report) const {
 }
 
 // The state may be newer than that of `__meta`, and name partitions that the cluster lacks.
-encoded_entries restored_groups::finish(partitions_in_restore& partitions) && {
+void restored_groups::fit_to(partitions_in_restore& partitions) {
   std::vector<group_entry> changes;
   for (const auto& [name, group] : table_.groups()) {
     if (auto emptied = without_members(group))
@@ -294,13 +299,24 @@ encoded_entries restored_groups::finish(partitions_in_restore& partitions) && {
       else if (auto fitted = fitted_offset(offset, *partition); fitted != offset)
         changes.emplace_back(positions_restored{name, {std::move(fitted)}});
     }
-    // A change of one group leaves the map of the groups as it is.
+    // These changes do not invalidate the iteration over the groups.
     for (const auto& change : std::exchange(changes, {}))
       (void)table_.apply(change);
   }
+}
+
+void restored_groups::rewind(const group_rewind& planned) {
+  for (const auto& [at, target] : planned.targets) {
+    partition_offset offset{at, target.offset, target.record};
+    offset.unplaced = target.record.has_value();
+    (void)table_.apply(positions_restored{planned.group, {offset}});
+  }
+}
+
+encoded_entries restored_groups::finish() && {
   auto entries = table_.snapshot();
   append_entries(entries, std::move(transactions_));
   return entries;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

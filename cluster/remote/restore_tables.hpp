@@ -1,5 +1,5 @@
-// These two classes take the stored state of an internal log, and return the entries with which
-// that log begins in the restored cluster. They are plain, and have one owner.
+// Converts the snapshots of the internal logs into their initial entries in the restored cluster.
+// No I/O; not thread-safe.
 #pragma once
 
 #include <map>
@@ -12,15 +12,16 @@
 #include "cluster/remote/restore_report.hpp"
 #include "cluster/security/security.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
-/// The restore has this row for each partition that has a log.
+/// The restore state of one partition.
 struct partition_in_restore {
   wanted_log wanted{};
   restored_partition restored{};
-  bool is_copied = false; ///< The restoring node's configuration has the log uploaded.
+  bool is_copied = false; ///< Whether the restoring node's configuration uploads the log.
+  bool has_ended_tiering = false;
 
-  /// A reader has come so far.
+  /// Raises `wanted.reached` to a consumer's position.
   void note_position(byte_offset offset, record_number record = {}) noexcept;
   /// Returns whether a position lies beyond the restored end, and counts it then.
   [[nodiscard]] bool moves_back(byte_offset offset, record_number record = {}) noexcept;
@@ -33,12 +34,14 @@ class restored_meta {
   [[nodiscard]] static result<restored_meta> of(const encoded_entries& state, node_id self);
 
   [[nodiscard]] std::uint32_t group_logs() const noexcept { return group_logs_; }
-  /// The result has the positions of LWP's consumers and of the tees noted.
+  [[nodiscard]] const bucket_table& bucket() const noexcept { return bucket_; }
+  [[nodiscard]] next_ids next() const noexcept { return next_ids_of(topics_, places_); }
+  /// Returns all partitions, with the positions of LWP consumers and tees recorded.
   [[nodiscard]] partitions_in_restore partitions(bool copies_all) const;
   void count(restore_report& report) const;
-  /// `seed` gives the tees new producer ids, and `history` is the highest one in the bucket.
+  /// `seed` gives the tees new producer ids, and `epoch` is the highest one in the bucket.
   [[nodiscard]] encoded_entries finish(partitions_in_restore& partitions,
-                                       std::span<const log_id> folders, std::uint64_t history,
+                                       std::span<const log_id> folders, std::uint64_t epoch,
                                        std::uint64_t seed) &&;
 
  private:
@@ -64,9 +67,13 @@ class restored_groups {
 
   void note_positions(partitions_in_restore& partitions) const;
   void count(restore_report& report) const;
-  /// The groups lose their members and pending offsets. The rows of transactions stay: a
-  /// coordinator aborts those of another cluster, and gives their ids new producers.
-  [[nodiscard]] encoded_entries finish(partitions_in_restore& partitions) &&;
+  [[nodiscard]] const group_table& table() const noexcept { return table_; }
+  /// Drops group members and pending offsets, and clamps committed offsets to the restored logs.
+  void fit_to(partitions_in_restore& partitions);
+  void rewind(const group_rewind& planned);
+  /// Transactions are kept: a coordinator aborts those of another cluster, and assigns new producer
+  /// ids to their transactional ids.
+  [[nodiscard]] encoded_entries finish() &&;
 
  private:
   group_table table_;
@@ -74,4 +81,4 @@ class restored_groups {
   std::uint64_t open_transactions_ = 0;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -2,11 +2,7 @@
 
 #include <algorithm>
 
-namespace lance::cluster {
-
-std::uint64_t longer_pause_ns(std::uint64_t previous_ns, std::uint64_t first_ns) noexcept {
-  return std::clamp<std::uint64_t>(2 * previous_ns, first_ns, 60 * s_in_ns);
-}
+namespace lance::cluster::remote {
 
 segment_queue::job_id segment_queue::id_of(const segment_job& job) noexcept {
   return {job.source.log, job.work,
@@ -14,18 +10,19 @@ segment_queue::job_id segment_queue::id_of(const segment_job& job) noexcept {
 }
 
 void segment_queue::make_ready(const job_id& id, entry& which) {
-  which.place = which.job.segments.front().last_ns;
+  which.place =
+      which.job.work == segment_work::audit ? ++audits_queued_ : which.job.segments.front().last_ns;
   ready_.emplace(which.place, id);
 }
 
 void segment_queue::unlist(const job_id& id, const entry& which) {
   ready_.erase({which.place, id});
-  resting_.erase({which.place, id});
+  delayed_.erase({which.place, id});
 }
 
 void segment_queue::add(segment_job job) {
   const auto id = id_of(job);
-  auto& known = jobs_[id];
+  auto& known = jobs_.try_emplace(id, entry{.retries = new_backoff()}).first->second;
   known.cancelled = false;
   if (known.running)
     return;
@@ -44,11 +41,11 @@ void segment_queue::cancel(log_id log) {
 }
 
 const segment_job* segment_queue::take(std::size_t running_max, std::uint64_t now_ns) {
-  const bool fails = pause_ns_ != 0;
+  const bool fails = outage_.failures() != 0;
   if (running_ >= (fails ? 1 : running_max) || now_ns < paused_until_ns_)
     return nullptr;
-  while (!resting_.empty() && resting_.begin()->first <= now_ns && (!fails || ready_.empty())) {
-    const auto id = resting_.extract(resting_.begin()).value().second;
+  while (!delayed_.empty() && delayed_.begin()->first <= now_ns && (!fails || ready_.empty())) {
+    const auto id = delayed_.extract(delayed_.begin()).value().second;
     make_ready(id, jobs_.at(id));
   }
   if (ready_.empty())
@@ -65,21 +62,17 @@ bool segment_queue::end(const segment_job& job, job_end how, std::uint64_t now_n
   ended.running = false;
   --running_;
   const bool failed = how == job_end::failed || how == job_end::put_failed;
-  const auto pause_after = [how](std::uint64_t previous_ns) {
-    constexpr std::uint64_t cheap_pause_max_ns = 5 * s_in_ns;
-    const auto longer_ns = longer_pause_ns(previous_ns);
-    return how == job_end::put_failed ? longer_ns : std::min(longer_ns, cheap_pause_max_ns);
-  };
-  if (how == job_end::answered)
-    pause_ns_ = paused_until_ns_ = 0;
-  if (failed && now_ns >= paused_until_ns_) { // Parallel failures count once.
-    pause_ns_ = pause_after(pause_ns_);
-    paused_until_ns_ = now_ns + pause_ns_;
+  constexpr std::uint64_t probe_backoff_max_ns = 5 * s_in_ns;
+  const auto cap_ns = how == job_end::put_failed ? segment_backoff_max_ns : probe_backoff_max_ns;
+  if (how == job_end::responded) {
+    outage_.reset();
+    paused_until_ns_ = 0;
   }
+  if (failed && now_ns >= paused_until_ns_) // Parallel failures count once.
+    paused_until_ns_ = now_ns + outage_.next_ns(cap_ns);
   if (failed && !ended.cancelled) {
-    ended.pause_ns = pause_after(ended.pause_ns);
-    ended.place = now_ns + ended.pause_ns;
-    resting_.emplace(ended.place, at->first);
+    ended.place = now_ns + ended.retries.next_ns(cap_ns);
+    delayed_.emplace(ended.place, at->first);
     return false;
   }
   const bool wanted = !ended.cancelled;
@@ -91,8 +84,8 @@ std::uint64_t segment_queue::due_ns(std::uint64_t now_ns) const noexcept {
   if (paused_until_ns_ > now_ns)
     return paused_until_ns_;
   // A job whose pause is over waits only for the end of a running one.
-  return resting_.empty() || resting_.begin()->first <= now_ns ? ~std::uint64_t{0}
-                                                               : resting_.begin()->first;
+  return delayed_.empty() || delayed_.begin()->first <= now_ns ? ~std::uint64_t{0}
+                                                               : delayed_.begin()->first;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -1,9 +1,9 @@
-// The queue decides which segment_job runs next: that of the oldest segment. While the store fails,
-// one job at a time tries it, so the number of logs does not matter. The jobs take turns at that,
-// and one that always fails does not stop the others. Attempts are 1 s to 5 s apart, because disks
-// fill until one succeeds. A PUT reads and sends a whole segment, so its pause grows to 60 s.
+// Schedules segment_jobs, oldest segment first. During an outage one job at a time probes the
+// store, regardless of the number of logs. Jobs take turns, so one that always fails blocks no
+// other. The backoff is only 1 s to 5 s, because disks fill up meanwhile. After a failed PUT it
+// grows to 60 s, because each attempt reads and sends a whole segment.
 //
-// The class is plain, for one thread. Times are steady ones. Each plan bounds its own jobs.
+// No I/O; not thread-safe. Times are monotonic. Each tiering_plan limits its own jobs.
 #pragma once
 
 #include <cstdint>
@@ -13,22 +13,25 @@
 #include <utility>
 
 #include "cluster/remote/segment_job.hpp"
+#include "runtime/backoff.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
-/// Returns the pause that follows a pause of `previous_ns`, or 0, when an attempt has failed.
-[[nodiscard]] std::uint64_t longer_pause_ns(std::uint64_t previous_ns,
-                                            std::uint64_t first_ns = s_in_ns) noexcept;
+/// Longest backoff of an upload or a confirmation.
+inline constexpr std::uint64_t segment_backoff_max_ns = 60 * s_in_ns;
 
 enum class job_end : std::uint8_t {
-  answered,   ///< The store has answered all requests of the job.
-  local,      ///< The job has ended for a cause on this node, and says nothing of the store.
+  responded,  ///< The store responded to all requests.
+  local,      ///< Ended for a local reason; the store's health is unknown.
   failed,     ///< The job is retried.
-  put_failed, ///< The job is retried. The store has answered its HEAD, but has not taken its PUT.
+  put_failed, ///< The HEAD succeeded but the PUT failed. The job is retried.
 };
 
 class segment_queue {
  public:
+  /// `seed` determines the jitter of the retries.
+  explicit segment_queue(std::uint64_t seed) noexcept : seed_(seed), outage_(new_backoff()) {}
+
   /// A job replaces a waiting one for the same work, and is dropped if that one runs.
   void add(segment_job job);
   /// Drops the waiting jobs of the log. A running one is not retried.
@@ -37,7 +40,7 @@ class segment_queue {
   [[nodiscard]] const segment_job* take(std::size_t running_max, std::uint64_t now_ns);
   /// Returns whether the job's outcome is reported.
   bool end(const segment_job& job, job_end how, std::uint64_t now_ns);
-  /// After take() has returned null, returns when time alone changes that, or ~0.
+  /// After take() has returned null, returns when the next backoff ends, or ~0.
   [[nodiscard]] std::uint64_t due_ns(std::uint64_t now_ns) const noexcept;
   [[nodiscard]] bool empty() const noexcept { return jobs_.empty(); }
 
@@ -45,21 +48,26 @@ class segment_queue {
   using job_id = std::tuple<log_id, segment_work, batch_number>;
   struct entry {
     segment_job job{};
-    std::uint64_t place = 0; // The entry has this number in `ready_` or in `resting_`.
-    std::uint64_t pause_ns = 0;
+    std::uint64_t place = 0; // Sort key in `ready_` or `delayed_`.
+    runtime::backoff retries;
     bool running = false;
     bool cancelled = false;
   };
   [[nodiscard]] static job_id id_of(const segment_job& job) noexcept;
+  [[nodiscard]] runtime::backoff new_backoff() noexcept {
+    return {s_in_ns, segment_backoff_max_ns, seed_++};
+  }
   void make_ready(const job_id& id, entry& which);
   void unlist(const job_id& id, const entry& which);
 
   std::map<job_id, entry> jobs_;
-  std::set<std::pair<std::uint64_t, job_id>> ready_;   // The number is the time of the segment.
-  std::set<std::pair<std::uint64_t, job_id>> resting_; // The number is the end of the pause.
+  std::set<std::pair<std::uint64_t, job_id>> ready_;   // Sorted by the segment's last append time.
+  std::set<std::pair<std::uint64_t, job_id>> delayed_; // Sorted by retry time.
   std::size_t running_ = 0;
-  std::uint64_t pause_ns_ = 0; // The value is 0 unless the store fails.
+  std::uint64_t audits_queued_ = 0; // Audits run in FIFO order, so that repeated ones starve none.
+  std::uint64_t seed_;
+  runtime::backoff outage_; // Counts failures while the store is unavailable.
   std::uint64_t paused_until_ns_ = 0;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -6,7 +6,7 @@
 #include "storage/format/layout.hpp"
 #include "wire/byte_layout.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
@@ -20,7 +20,7 @@ struct state_head {
   std::uint64_t wall_ms = 0;
   static constexpr void layout(auto& self, auto& io) {
     io.mark(state_magic);
-    io.all(self.version, self.key.cluster, self.key.log, self.key.history, self.key.position,
+    io.all(self.version, self.key.cluster, self.key.log, self.key.epoch, self.key.position,
            self.wall_ms);
   }
 };
@@ -52,7 +52,7 @@ std::string folder_of_states(const uuid& cluster, log_id log) {
 }
 
 std::string text_of(const state_key& key) {
-  return folder_of_states(key.cluster, key.log) + storage::layout::number_text(key.history) + '-' +
+  return folder_of_states(key.cluster, key.log) + storage::layout::number_text(key.epoch) + '-' +
          storage::layout::number_text(key.position.value);
 }
 
@@ -62,7 +62,7 @@ std::optional<state_key> parse_state_key(std::string_view text) {
   if (const auto name = take_state_part(rest, '/'); name.starts_with(group_states_name))
     key.log.value =
         internal_logs + state_number<std::uint16_t>(name.substr(group_states_name.size()));
-  key.history = state_number<std::uint64_t>(take_state_part(rest, '-'));
+  key.epoch = state_number<std::uint64_t>(take_state_part(rest, '-'));
   key.position.value = state_number<std::uint64_t>(rest);
   return text_of(key) == text ? std::optional{key} : std::nullopt;
 }
@@ -98,4 +98,4 @@ result<state_object> decode_state(byte_view bytes, const state_key& key) {
   return state;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

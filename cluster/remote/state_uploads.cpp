@@ -1,17 +1,20 @@
 #include "cluster/remote/state_uploads.hpp"
 
+#include <algorithm>
 #include <iterator>
 
 #include "cluster/remote/bucket_listing.hpp"
 #include "runtime/log.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
-constexpr byte_offset no_state_wanted{forever_ns};
+/// No restore works without the states, so an unchanged one is listed hourly by default.
+constexpr std::uint64_t intervals_between_state_listings = 60;
+constexpr byte_offset no_state_wanted{runtime::forever_ns};
 
-// A node whose store is away still owes the state, but not one that may only read.
+// A node stays responsible for snapshots during a store outage, but not while it is read-only.
 bool owes_states(wire::remote_standing standing) {
   return standing == wire::remote_standing::owner || standing == wire::remote_standing::unknown;
 }
@@ -28,17 +31,41 @@ byte_offset state_uploads::first_new_position(log_id log) const {
     return no_state_wanted;
   const auto found = logs_.find(log);
   const auto stored = found == logs_.end() ? std::nullopt : found->second.stored;
-  return stored && stored->history == watch_.history() ? byte_offset{stored->position.value + 1}
-                                                       : byte_offset{};
+  return stored && stored->epoch == watch_.epoch() ? byte_offset{stored->position.value + 1}
+                                                   : byte_offset{};
+}
+
+task<bool> state_uploads::verify(log_id log) {
+  const auto found = logs_.find(log);
+  if (found == logs_.end() || !watch_.may_write())
+    co_return true;
+  auto& led = found->second;
+  const auto now_ns = scheduler_.clock().steady_ns();
+  const auto pause_ns =
+      std::min(intervals_between_state_listings * watch_.interval_ns(), full_listing_ns);
+  if (!led.stored || now_ns < led.verified_ns + pause_ns)
+    co_return true;
+  const auto key = *led.stored;
+  auto listing = list_states(bucket_, folder_of_states(key.cluster, log));
+  const auto listed = co_await listing;
+  if (!listed)
+    co_return false;
+  led.verified_ns = now_ns;
+  if (std::ranges::find(*listed, key) == listed->end()) {
+    runtime::log(runtime::log_level::warning, "remote_state_missed", {{"object", text_of(key)}});
+    led = {led.in_term};
+  }
+  co_return true;
 }
 
 task<bool> state_uploads::store(log_id log) {
+  const bool is_verified = co_await verify(log);
   const auto from = first_new_position(log);
-  const auto asked_ns = loop_.clock().steady_ns();
-  // The history is read first: tables from before a loss must not be stored as those after it.
-  const auto history = watch_.history();
+  const auto asked_ns = scheduler_.clock().steady_ns();
+  // Read the epoch first: a snapshot from before a data loss must not get the epoch after it.
+  const auto epoch = watch_.epoch();
   auto tables = co_await host_.capture(log, from);
-  if (!tables || !watch_.facts() || !owes_states(watch_.standing())) {
+  if (!tables || !watch_.state() || !owes_states(watch_.standing())) {
     logs_.erase(log);
     host_.state_stored(log, std::nullopt);
     co_return true;
@@ -52,24 +79,27 @@ task<bool> state_uploads::store(log_id log) {
   if (from == no_state_wanted)
     co_return true;
   if (tables->position >= from) {
-    state_key key{watch_.facts()->cluster, log, history, tables->position};
+    state_key key{watch_.state()->cluster, log, epoch, tables->position};
     if (tables->view != nullptr)
-      key.history = tables->view->ownership.history;
+      key.epoch = tables->view->ownership.epoch;
     const bool uploaded = co_await upload(led, key, *std::move(tables));
     if (!uploaded) {
       led.listing_due_ns = 0;
       co_return false;
     }
+    led.verified_ns = asked_ns;
+  } else if (!is_verified) {
+    co_return false;
   }
   if (!led.stored)
     co_return false;
   host_.state_stored(log, asked_ns);
-  co_await prune(led); // A store that refuses deletions is asked again in the next interval.
+  co_await prune(led); // Failed deletions are retried in the next interval.
   co_return true;
 }
 
 task<bool> state_uploads::upload(led_log& led, state_key key, captured_tables tables) {
-  if (const auto now_ns = loop_.clock().steady_ns(); now_ns >= led.listing_due_ns) {
+  if (const auto now_ns = scheduler_.clock().steady_ns(); now_ns >= led.listing_due_ns) {
     auto listing = list_states(bucket_, folder_of_states(key.cluster, key.log));
     const auto listed = co_await listing;
     if (!listed)
@@ -77,8 +107,8 @@ task<bool> state_uploads::upload(led_log& led, state_key key, captured_tables ta
     led.in_bucket = {listed->begin(), listed->end()};
     led.listing_due_ns = now_ns + full_listing_ns;
   }
-  // A later state is a successor's, and then nothing is committed in this term any more. Or these
-  // tables were set back, as by a snapshot of the volume, and would give out ids a second time.
+  // A newer snapshot has two possible causes. If a newer leader wrote it, this commit fails.
+  // Otherwise the tables were rolled back, for example with the volume, and would reuse log ids.
   if (tables.view != nullptr && led.in_bucket.upper_bound(key) != led.in_bucket.end()) {
     encoded_entries hold;
     hold.push_back(encode(
@@ -92,18 +122,18 @@ task<bool> state_uploads::upload(led_log& led, state_key key, captured_tables ta
     co_return false;
   }
   if (!led.in_bucket.contains(key)) {
-    state_object state{key, loop_.clock().wall_ns() / ms_in_ns, std::move(tables.entries)};
-    auto encode_state = [&state](const stop_flag& /*stop*/) {
+    state_object state{key, scheduler_.clock().wall_ns() / ms_in_ns, std::move(tables.entries)};
+    auto encode_state = [&state](const runtime::stop_flag& /*stop*/) {
       object_content content{.bytes = encode(state)};
       state.entries = {};
       return content;
     };
-    auto content = co_await loop_.offload(work_class::upload, encode_state);
+    auto content = co_await scheduler_.offload(runtime::work_class::upload, encode_state);
     if (!watch_.may_write())
       co_return false;
     auto request = bucket_.put(text_of(key), std::move(content));
-    const auto answer = co_await request;
-    if (!answer)
+    const auto response = co_await request;
+    if (!response)
       co_return false;
     led.in_bucket.insert(key);
   }
@@ -112,18 +142,18 @@ task<bool> state_uploads::upload(led_log& led, state_key key, captured_tables ta
   co_return true;
 }
 
-// States behind this leader's own one are a successor's, and do not count.
+// Snapshots newer than this leader's belong to a successor, and are not counted.
 task<> state_uploads::prune(led_log& led) {
   auto& keys = led.in_bucket;
   for (auto count =
            static_cast<std::size_t>(std::distance(keys.begin(), keys.upper_bound(*led.stored)));
        count > states_kept && watch_.may_write(); --count) {
     auto request = bucket_.remove(text_of(*keys.begin()));
-    const auto answer = co_await request;
-    if (!answer)
+    const auto response = co_await request;
+    if (!response)
       break;
     keys.erase(keys.begin());
   }
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

@@ -1,5 +1,5 @@
-// The class stores the states of the internal logs that this node leads, and deletes all but the
-// last three of each log. The loop's thread calls it, with one course for a log at a time.
+// Uploads snapshots (state objects) of the internal logs that this node leads, and keeps the last
+// three of each. Runs on the scheduler's thread, with one task per log at a time.
 #pragma once
 
 #include <cstdint>
@@ -8,23 +8,25 @@
 #include <optional>
 #include <set>
 
-#include "cluster/remote/keeper_host.hpp"
+#include "cluster/remote/manager_host.hpp"
 #include "cluster/remote/owner_watch.hpp"
 #include "cluster/remote/state_object.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 inline constexpr std::size_t states_kept = 3;
-/// Each folder is listed once in this time, because a PUT may arrive long after it has failed.
+/// Interval of full listings, which find PUTs that took effect long after they had failed.
 inline constexpr std::uint64_t full_listing_ns = 24 * 3600 * s_in_ns;
 
 class state_uploads {
  public:
   /// All arguments outlive the object.
-  state_uploads(course_loop& loop, object_store& store, owner_watch& watch, keeper_host& host)
-      : loop_(loop), bucket_(loop, store, request_class::control), watch_(watch), host_(host) {}
+  state_uploads(runtime::task_scheduler& scheduler, object_store& store, owner_watch& watch,
+                manager_host& host)
+      : scheduler_(scheduler), bucket_(scheduler, store, request_class::control), watch_(watch),
+        host_(host) {}
 
-  /// Stores the log's state if it has changed, and if this node leads the log and may write.
+  /// Stores the log's state if it has changed or vanished, and this node leads and may write.
   /// Returns false if that has failed.
   task<bool> store(log_id log);
   /// Returns the view of the last state of `__meta` that this node has stored in its term, or null.
@@ -37,17 +39,21 @@ class state_uploads {
     std::shared_ptr<const bucket_view> view{};
     std::set<state_key> in_bucket{};
     std::uint64_t listing_due_ns = 0;
+    std::uint64_t verified_ns = 0; ///< When `stored` was last uploaded or listed.
   };
 
   [[nodiscard]] byte_offset first_new_position(log_id log) const;
+  /// Forgets an unchanged state that has vanished from the bucket. Returns false if the store
+  /// fails.
+  task<bool> verify(log_id log);
   task<bool> upload(led_log& led, state_key key, captured_tables tables);
   task<> prune(led_log& led);
 
-  course_loop& loop_;
+  runtime::task_scheduler& scheduler_;
   bucket_client bucket_;
   owner_watch& watch_;
-  keeper_host& host_;
+  manager_host& host_;
   std::map<log_id, led_log> logs_;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

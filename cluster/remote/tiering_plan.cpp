@@ -10,26 +10,26 @@
 #include "cluster/replica/replica.hpp"
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 namespace {
 
-/// Uploads continue behind so many segments that cannot be read here.
+/// Maximum number of unreadable segments that uploads skip.
 constexpr std::size_t upload_attempts_max = 64;
 constexpr std::size_t confirmed_segments_max = 32;
 constexpr std::size_t due_times_max = 64;
-/// A follower usually asks while its leader uploads, so its first pause is short.
+/// A follower often checks during the leader's upload, so its first backoff is short.
 constexpr std::uint64_t first_confirm_pause_ns = 250 * ms_in_ns;
-/// An offload that has not moved the border by then is repeated. A low disk gives up its next
-/// segments after the same time, when its level has been measured again.
-constexpr std::uint64_t offload_patience_ns = s_in_ns;
+/// An offload is retried if the local log start has not advanced within this time. On a low disk
+/// this is also the interval between offloads, so that free space is measured again.
+constexpr std::uint64_t offload_timeout_ns = s_in_ns;
 /// A replica refuses an offload while it trims the segments of the previous one.
 constexpr std::uint64_t offload_retry_ns = 20 * ms_in_ns;
-/// The source of a job that has waited may name a file that was renamed meanwhile. So only an error
-/// that repeats so often shows that batches or markers are lost.
+/// A queued job may refer to a file that was renamed meanwhile. Batches or markers are therefore
+/// considered lost only after this number of failures.
 constexpr std::uint32_t failures_before_loss = 2;
 
-// Returns the index of the first segment that ends behind this batch.
+// Returns the index of the first segment that ends after this batch.
 std::size_t segment_index_at(const storage::log& files, batch_number batch) {
   const auto all = std::views::iota(std::size_t{0}, files.segment_count());
   return static_cast<std::size_t>(
@@ -43,14 +43,14 @@ batch_number local_begin_of(const storage::log& files) noexcept {
 }
 
 // A segment is final when it is the same on all replicas, and all its transactions have ended.
-batch_number final_limit_of(const tiering_facts& facts) noexcept {
-  if (runtime::planted(runtime::plant::remote_upload_unstable) && facts.committed.value > 0)
-    return std::max(facts.upload_limit, batch_number{facts.committed.value - 1});
-  return facts.upload_limit;
+batch_number final_limit_of(const tiering_state& state) noexcept {
+  if (runtime::planted(runtime::plant::remote_upload_unstable) && state.committed.value > 0)
+    return std::max(state.upload_limit, batch_number{state.committed.value - 1});
+  return state.upload_limit;
 }
 
-// A full table loses the time that is closest to its neighbors. The segments of that time then
-// count as due since the next one, so the ages stay nearly right behind an outage of any length.
+// When the map is full, drops the sample that is closest to its neighbors. Its segments take the
+// next sample's time, so ages stay approximately right during an outage of any length.
 void note_due_time(std::map<batch_number, std::uint64_t>& times, batch_number end,
                    std::uint64_t now_ns) {
   times.try_emplace(end, now_ns);
@@ -66,7 +66,7 @@ void note_due_time(std::map<batch_number, std::uint64_t>& times, batch_number en
 
 } // namespace
 
-tiering_facts tiering_facts_of(const replica& of, storage::disk_level disk) {
+tiering_state tiering_state_of(const replica& of, storage::disk_level disk) {
   const auto& core = of.core();
   return {core.now() == role::leader,
           core.alone(),
@@ -76,26 +76,23 @@ tiering_facts tiering_facts_of(const replica& of, storage::disk_level disk) {
           disk};
 }
 
-// A log that deleted first might crash before its report, and could not tell afterwards whether
-// retention or a loss has moved its start. A full disk cannot wait for `__meta`.
-start_way way_of_start(bool leads_alone, bool copied, bool disk_full) noexcept {
-  if (!leads_alone)
-    return {false, true};
-  if (!copied || runtime::planted(runtime::plant::remote_lone_start_unreported))
-    return {true, false};
-  return {disk_full, true};
-}
-
-bool tiering_plan::has_news(const storage::log& files, const tiering_facts& facts) const noexcept {
-  return facts.leads != leads_ || (awaited_end_ && *awaited_end_ <= final_limit_of(facts)) ||
+bool tiering_plan::has_update(const storage::log& files,
+                              const tiering_state& state) const noexcept {
+  return state.leads != leads_ || (awaited_end_ && *awaited_end_ <= final_limit_of(state)) ||
          (offloaded_end_ && files.border() >= *offloaded_end_);
 }
 
 tiering_steps tiering_plan::next(storage::log& files, const wire::remote_settings& settings,
-                                 const tiering_facts& facts, std::uint64_t now_ns) {
-  turn now{files, settings, facts, now_ns};
-  if (std::exchange(leads_, facts.leads) != facts.leads || !settings.uploads) {
+                                 const tiering_state& state, std::uint64_t now_ns) {
+  turn now{files, settings, state, now_ns};
+  if (state.leads && !leads_)
+    audit_.request();
+  if (!state.leads || !settings.uploads)
+    compacted_ = {};
+  if (std::exchange(leads_, state.leads) != state.leads || !settings.uploads) {
     now.steps.cancels = surveys_ || confirms_ || !attempts_.empty();
+    if (now.steps.cancels)
+      audit_.cancel();
     surveys_ = confirms_ = false;
     attempts_.clear();
     due_since_.clear();
@@ -106,42 +103,33 @@ tiering_steps tiering_plan::next(storage::log& files, const wire::remote_setting
   if (offloaded_end_ &&
       (files.border() >= *offloaded_end_ || now_ns >= next_confirm_ns_ || !settings.frees_disk)) {
     offloaded_end_.reset();
-    rows_.clear();
+    entries_.clear();
     next_confirm_ns_ = pressed_ ? next_confirm_ns_ : 0;
   }
-  now.steps.rows = rows_;
+  now.steps.entries = entries_;
   if (offloaded_end_)
-    now.look_again_in(rows_.empty() ? offload_patience_ns : offload_retry_ns);
-  final_end_ = std::max(final_end_, final_limit_of(facts));
+    now.look_again_in(entries_.empty() ? offload_timeout_ns : offload_retry_ns);
+  final_end_ = std::max(final_end_, final_limit_of(state));
   backlog_ = {};
   awaited_end_.reset();
-  end_remote_part(now);
+  begin_audit(now);
   if (!settings.uploads)
     return std::move(now.steps);
+  for (const auto& [first, end] : stored_)
+    compacted_.note_segments(files.first_number(), first, end);
   while (!stored_.empty() && stored_.begin()->second <= local_begin_of(files))
     stored_.erase(stored_.begin());
-  const auto local = judge_segments(now);
+  const auto local = classify_segments(now);
   auto absent = find_backlog(now, local);
+  add_compacted_backlog(now);
   retry_uploads(now);
   // The leader does not know that a follower's disk is low, and waits for the copy lag.
-  if (facts.leads || (local.pressed && !settings.lag_has_passed(0, 0)))
+  if (state.leads || (local.pressed && !settings.lag_has_passed(0, 0)))
     upload_as_leader(now, std::move(absent));
   else
     upload_as_follower(now, std::move(absent));
   confirm(now, local);
   return std::move(now.steps);
-}
-
-// The setting stays with a topic that is compacted later, whose front part must not go.
-void tiering_plan::end_remote_part(turn& now) {
-  const auto& files = now.files;
-  if (!now.settings.deletes_remote_part || files.front() == nullptr || files.compacted() != nullptr)
-    return grace_end_ns_.reset();
-  grace_end_ns_ = grace_end_ns_.value_or(now.now_ns + options_.grace_ns);
-  if (now.now_ns < *grace_end_ns_)
-    now.look_again_at(*grace_end_ns_);
-  else if (now.facts.leads)
-    now.steps.start = files.border();
 }
 
 // -- which segments --------------------------------------------------------------------------
@@ -155,7 +143,7 @@ std::size_t tiering_plan::final_segments_end(const turn& now, std::size_t begin)
   return end;
 }
 
-tiering_plan::local_segments tiering_plan::judge_segments(turn& now) {
+tiering_plan::local_segments tiering_plan::classify_segments(turn& now) {
   auto& files = now.files;
   const auto& settings = now.settings;
   const auto present = files.now();
@@ -173,24 +161,24 @@ tiering_plan::local_segments tiering_plan::judge_segments(turn& now) {
       const auto left_ns = settings.local_age_ns - std::min(settings.local_age_ns, age.value_or(0));
       now.look_again_in(std::max(left_ns, first_confirm_pause_ns));
     }
-    local.pressed = now.facts.disk != storage::disk_level::ok && local.expired < end;
+    local.pressed = now.state.disk != storage::disk_level::ok && local.expired < end;
     if (local.pressed)
-      local.expired = now.facts.disk == storage::disk_level::stop_writes
+      local.expired = now.state.disk == storage::disk_level::stop_writes
                           ? end
                           : local.expired + (end - local.expired + 7) / 8;
   }
 
-  // A copy lag never keeps a segment on a disk that is to be freed of it.
-  std::uint64_t bytes_behind = 0;
+  // The copy lag never delays a segment that must be offloaded.
+  std::uint64_t bytes_after = 0;
   for (auto at = end; at < files.segment_count(); ++at)
-    bytes_behind += files.segment_at(at).file_bytes;
+    bytes_after += files.segment_at(at).file_bytes;
   for (; local.due > local.expired; --local.due) {
     const auto& last = files.segment_at(local.due - 1);
     const auto age = storage::age_ns(last.last_moment(), present).value_or(0);
-    if (settings.lag_has_passed(age, bytes_behind))
+    if (settings.lag_has_passed(age, bytes_after))
       break;
     now.look_again_in(settings.lag_ns - age);
-    bytes_behind += last.file_bytes;
+    bytes_after += last.file_bytes;
   }
   return local;
 }
@@ -207,7 +195,7 @@ std::vector<storage::segment_facts> tiering_plan::find_backlog(const turn& now,
       continue;
     if (absent.size() < page_entries_max && !attempts_.contains(segment.id.first))
       absent.push_back(segment);
-    if (!now.facts.leads)
+    if (!now.state.leads)
       continue;
     if (backlog_.segments++ == 0)
       backlog_.oldest = segment;
@@ -222,14 +210,57 @@ std::vector<storage::segment_facts> tiering_plan::find_backlog(const turn& now,
   note_due_time(due_since_, files.segment_at(local.due - 1).end_number(), now.now_ns);
   backlog_.since_ns = due_since_.begin()->second;
   if (const auto tried = attempts_.find(first); tried != attempts_.end())
-    backlog_.problem = tried->second.failures > 1 ? tried->second.problem : std::nullopt;
+    backlog_.problem = tried->second.retries.failures() > 1 ? tried->second.problem : std::nullopt;
   return absent;
+}
+
+void tiering_plan::add_compacted_backlog(const turn& now) {
+  const auto* const part = now.state.leads ? now.files.compacted() : nullptr;
+  const auto since_ns = compacted_.pending_since(part, now.now_ns);
+  const auto first = compacted_.first_pending(part);
+  if (!since_ns || !first)
+    return;
+  backlog_.bytes += part->bytes();
+  if (backlog_.segments++ > 0 && (backlog_.problem || backlog_.since_ns < *since_ns))
+    return;
+  backlog_.oldest = {};
+  backlog_.oldest.first_record = *first;
+  backlog_.oldest.end_record = part->border.record;
+  backlog_.since_ns = *since_ns;
+  backlog_.compacted_fails = compacted_.fails();
+}
+
+// Each replica audits, because each has offloaded and kept other segments. A leader leaves out its
+// backlog. The follower of a compacted log leaves out all, because its leader deletes the objects
+// of segments that the follower may not have compacted yet.
+void tiering_plan::begin_audit(turn& now) {
+  const auto& files = now.files;
+  if (audit_.begin(now.now_ns)) {
+    const bool has_remote_part = files.front() != nullptr && files.compacted() == nullptr;
+    std::vector<storage::segment_facts> segments;
+    for (auto at = segment_index_at(files, local_begin_of(files));
+         now.settings.uploads && at < files.segment_count(); ++at) {
+      const auto& each = files.segment_at(at);
+      if (now.state.leads ? stored_end_from(each.id.first) > each.id.first
+                          : files.compacted() == nullptr && files.is_closed_segment(each.id))
+        segments.push_back(each);
+    }
+    if (has_remote_part || !segments.empty()) {
+      add_check(now, segment_work::audit, std::move(segments));
+      now.steps.jobs.back().manifest_end = has_remote_part ? files.border() : batch_number{};
+    } else {
+      audit_.finish({}, now.now_ns);
+    }
+  }
+  now.look_again_at(audit_.due_ns());
 }
 
 // -- uploads ---------------------------------------------------------------------------------
 
 void tiering_plan::begin_upload(turn& now, const storage::segment_facts& segment) {
-  auto& tried = attempts_[segment.id.first];
+  const runtime::backoff retries{s_in_ns, segment_backoff_max_ns,
+                                 now.now_ns + now.files.id().value};
+  auto& tried = attempts_.try_emplace(segment.id.first, attempt{.retries = retries}).first->second;
   auto source = now.files.source_of_object(segment.id.first);
   tried.running = source.has_value();
   if (storage::is_loading(source))
@@ -238,21 +269,22 @@ void tiering_plan::begin_upload(turn& now, const storage::segment_facts& segment
     tried.fail(source.error(), now.now_ns);
     return now.look_again_at(tried.retry_ns);
   }
-  source->piece_bytes = options_.piece_bytes;
-  source->accepts_lost = now.facts.only_replica && tried.failures >= failures_before_loss;
+  source->chunk_bytes = options_.chunk_bytes;
+  source->accepts_lost = now.state.only_replica && tried.retries.failures() >= failures_before_loss;
   now.steps.jobs.push_back({segment_work::upload, std::move(*source), {segment}});
 }
 
 void tiering_plan::attempt::fail(std::optional<error> why, std::uint64_t now_ns) noexcept {
-  const auto next_pause_ns = longer_pause_ns(pause_ns);
-  *this = {false, failures + 1, next_pause_ns, now_ns + next_pause_ns, why};
+  running = false;
+  retry_ns = now_ns + retries.next_ns();
+  problem = why;
 }
 
 void tiering_plan::add_check(turn& now, segment_work work,
                              std::vector<storage::segment_facts> segments) const {
-  storage::object_source source{.directory = now.files.directory(),
-                                .log = now.files.id(),
-                                .piece_bytes = options_.piece_bytes};
+  storage::remote::object_source source{.directory = now.files.directory(),
+                                        .log = now.files.id(),
+                                        .chunk_bytes = options_.chunk_bytes};
   now.steps.jobs.push_back({work, std::move(source), std::move(segments)});
 }
 
@@ -289,11 +321,15 @@ void tiering_plan::upload_as_leader(turn& now, std::vector<storage::segment_fact
   }
 }
 
-// A follower uploads one segment in each period at most. A leader that is only behind with its
-// uploads would otherwise see all replicas send the same objects.
+// A follower uploads at most one segment per period. Otherwise all replicas would upload the same
+// objects whenever the leader lags. Lost objects do not wait: the leader may have offloaded them.
 void tiering_plan::upload_as_follower(turn& now, std::vector<storage::segment_facts> absent) {
   if (surveys_)
     return;
+  if (!absent.empty() && absent.front().id.first < lost_end_) {
+    std::erase_if(absent, [this](const auto& each) { return each.id.first >= lost_end_; });
+    return upload_as_leader(now, std::move(absent));
+  }
   if (absent.empty() || attempts_.size() >= upload_attempts_max)
     return follower_check_ns_.reset();
   if (follower_check_ns_ && now.now_ns >= *follower_check_ns_) {
@@ -302,6 +338,7 @@ void tiering_plan::upload_as_follower(turn& now, std::vector<storage::segment_fa
       surveys_ = true;
       return add_check(now, segment_work::survey, std::move(absent));
     }
+    note_lost_objects();
     begin_upload(now, absent.front());
   }
   follower_check_ns_ = follower_check_ns_.value_or(now.now_ns + options_.overdue_ns);
@@ -314,13 +351,13 @@ void tiering_plan::confirm(turn& now, const local_segments& local) {
   if (confirms_)
     return;
   const auto& files = now.files;
-  // The leader knows which objects cannot be there yet.
+  // The leader skips segments that it has not uploaded yet.
   const auto known_end = stored_end_from(local_begin_of(files));
   std::vector<storage::segment_facts> segments;
   for (auto at = local.begin; at < local.expired && segments.size() < confirmed_segments_max; ++at)
-    if (files.segment_at(at).end_number() > now.facts.offload_limit)
+    if (files.segment_at(at).end_number() > now.state.offload_limit)
       now.look_again_in(first_confirm_pause_ns);
-    else if (!now.facts.leads || files.segment_at(at).end_number() <= known_end)
+    else if (!now.state.leads || files.segment_at(at).end_number() <= known_end)
       segments.push_back(files.segment_at(at));
   if (segments.empty())
     return;
@@ -337,6 +374,13 @@ void tiering_plan::take(const segment_outcome& outcome, std::uint64_t now_ns) {
   for (const auto& each : outcome.stored)
     note_stored(each);
   switch (outcome.work) {
+  case segment_work::audit:
+    note_lost_objects();
+    for (const auto& each : outcome.absent)
+      note_absent(each);
+    return audit_.finish(outcome, now_ns);
+  case segment_work::compacted:
+    return compacted_.take(outcome.compacted);
   case segment_work::survey:
     surveys_ = false;
     for (const auto* list : {&outcome.stored, &outcome.absent})
@@ -356,36 +400,66 @@ void tiering_plan::take(const segment_outcome& outcome, std::uint64_t now_ns) {
     return;
   case segment_work::confirm:
     confirms_ = false;
-    // An object that was there has gone, so others may have too.
+    // A known object has disappeared, so distrust all cached ranges.
     if (!outcome.absent.empty() && !outcome.problem &&
         stored_end_from(outcome.absent.front().id.first) > outcome.absent.front().id.first) {
+      note_lost_objects();
+      audit_.request();
       stored_.clear();
       surveyed_end_ = {};
     }
-    confirm_pause_ns_ =
-        outcome.rows.empty() ? longer_pause_ns(confirm_pause_ns_, first_confirm_pause_ns) : 0;
-    next_confirm_ns_ = now_ns + (outcome.rows.empty() ? confirm_pause_ns_ : offload_patience_ns);
-    rows_ = outcome.rows;
-    if (!outcome.rows.empty())
-      offloaded_end_ = outcome.rows.back().facts.end_number();
+    if (!outcome.entries.empty())
+      confirm_retries_.reset();
+    else if (!confirm_retries_)
+      confirm_retries_.emplace(first_confirm_pause_ns, segment_backoff_max_ns,
+                               now_ns + outcome.log.value);
+    next_confirm_ns_ =
+        now_ns + (confirm_retries_ ? confirm_retries_->next_ns() : offload_timeout_ns);
+    entries_ = outcome.entries;
+    if (!outcome.entries.empty())
+      offloaded_end_ = outcome.entries.back().facts.end_number();
     return;
   }
 }
 
 batch_number tiering_plan::stored_end_from(batch_number from) const noexcept {
-  const auto behind = stored_.upper_bound(from);
-  return behind == stored_.begin() ? from : std::max(from, std::prev(behind)->second);
+  const auto after = stored_.upper_bound(from);
+  return after == stored_.begin() ? from : std::max(from, std::prev(after)->second);
 }
 
 void tiering_plan::note_stored(const storage::segment_facts& segment) {
-  auto behind = stored_.upper_bound(segment.id.first);
+  auto after = stored_.upper_bound(segment.id.first);
   auto first = segment.id.first;
   auto end = segment.end_number();
-  if (behind != stored_.begin() && std::prev(behind)->second >= first)
-    first = std::prev(behind)->first;
-  for (; behind != stored_.end() && behind->first <= end; behind = stored_.erase(behind))
-    end = std::max(end, behind->second);
+  if (after != stored_.begin() && std::prev(after)->second >= first)
+    first = std::prev(after)->first;
+  for (; after != stored_.end() && after->first <= end; after = stored_.erase(after))
+    end = std::max(end, after->second);
   stored_[first] = std::max(stored_[first], end);
+}
+
+void tiering_plan::note_absent(const storage::segment_facts& segment) {
+  const auto first = segment.id.first;
+  const auto end = stored_end_from(first);
+  if (end == first)
+    return;
+  std::prev(stored_.upper_bound(first))->second = first;
+  stored_.erase(first);
+  if (segment.end_number() < end)
+    stored_[segment.end_number()] = end;
+}
+
+// The leader uploads in order, so it has passed each segment before the last known object.
+void tiering_plan::note_lost_objects() noexcept {
+  if (!stored_.empty())
+    lost_end_ = std::max(lost_end_, stored_.rbegin()->second);
+}
+
+record_number tiering_plan::verified_end(const storage::log& files, record_number first) const {
+  for (const auto& each : audit_.missing())
+    if (each.end.record > first)
+      return std::max(each.begin.record, first);
+  return compacted_.first_pending(files.compacted()).value_or(uploaded_end(files).record);
 }
 
 storage::log_place tiering_plan::uploaded_end(const storage::log& files) const {
@@ -402,4 +476,4 @@ storage::log_place tiering_plan::uploaded_end(const storage::log& files) const {
   return end;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

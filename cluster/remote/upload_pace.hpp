@@ -1,9 +1,8 @@
-// The pace decides whether uploads yield to producers. They do until a backlog has lasted for half
-// a minute and has grown in that time. Uploads then run at full speed until the backlog is a tenth
-// below its earlier size. So a topic that is switched on is uploaded gently, and a node whose
-// producers are faster than that catches up.
+// Decides whether uploads are throttled in favor of producers. They are, until the backlog has
+// grown over 30 s. They then run at full speed until it is 10% below its earlier size. Enabling
+// tiering on a large topic thus does not disturb producers, and a busy node still catches up.
 //
-// The class is plain, for one thread. Times are steady ones.
+// No I/O; not thread-safe. Times are monotonic.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +11,7 @@
 
 #include "runtime/types.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::remote {
 
 struct upload_demand {
   std::uint64_t backlog_segments = 0;
@@ -25,13 +24,13 @@ class upload_pace {
  public:
   void set(const upload_demand& demand, std::uint64_t now_ns) {
     demand_ = demand;
-    if (demand.backlog_segments <= small_backlog) { // The next backlog is another one.
+    if (demand.backlog_segments <= small_backlog) { // Caught up: forget the samples.
       samples_.clear();
       earlier_.reset();
       goal_.reset();
       return;
     }
-    if (goal_ && demand.backlog_segments <= *goal_) { // The backlog must not grow back.
+    if (goal_ && demand.backlog_segments <= *goal_) { // The new baseline for growth.
       samples_.clear();
       earlier_ = demand.backlog_segments;
       goal_.reset();
@@ -66,8 +65,8 @@ class upload_pace {
 
   upload_demand demand_;
   std::deque<sample> samples_;
-  std::optional<std::uint64_t> earlier_; // The backlog had so many segments half a minute ago.
+  std::optional<std::uint64_t> earlier_; // Backlog 30 s ago, in segments.
   std::optional<std::uint64_t> goal_;    // Uploads run at full speed down to this backlog.
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::remote

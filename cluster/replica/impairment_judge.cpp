@@ -104,6 +104,14 @@ void impairment_judge::unlinked(node_id node) {
     note(wire::impairment::bad_links);
 }
 
+// A bulk connection that is replaced while the control connection lasts has stalled again.
+void impairment_judge::bulk_connected(node_id node) {
+  const auto& other = others_[node];
+  if (verdict_ == wire::impairment::bad_links && other.linked &&
+      now_ns_ - other.linked_ns >= short_link_units * unit_ns_)
+    note(wire::impairment::bad_links);
+}
+
 void impairment_judge::heard(node_id node, const wire::node_condition& condition) {
   using wire::unready_reason;
   auto& other = others_[node];

@@ -54,6 +54,8 @@ class impairment_judge {
   // -- the other nodes, and the other shards of this node
   void linked(node_id node);
   void unlinked(node_id node);
+  /// A bulk connection to the node was established. The call precedes linked().
+  void bulk_connected(node_id node);
   /// The node has sent its condition, which may come before linked().
   void heard(node_id node, const wire::node_condition& condition);
   /// Notes whether any shard of this node has a verdict. All shards then give up their logs.

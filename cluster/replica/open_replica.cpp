@@ -228,8 +228,8 @@ result<> opening::finish_new_start() {
   // The old `log.start` may have the same number, and must not decide against a copied snapshot.
   const bool has_snapshot = door_.exists(
       path_in(storage::compacted_directory(policy_.directory), storage::next_compacted_list_name));
-  const bool has_rows =
-      door_.exists(storage::remote_list_path(policy_.directory, storage::next_remote_list_name));
+  const bool has_rows = door_.exists(
+      storage::remote::manifest_path(policy_.directory, storage::remote::next_manifest_name));
   const bool decided = *state && start && *start && (*start)->next_number == (*state)->start &&
                        ((*start)->compacted || !has_snapshot) && ((*start)->remote || !has_rows);
   result<> done;
@@ -249,14 +249,20 @@ result<> opening::finish_new_start() {
 // to be numbered from the start that retention had decided for the lost ones: below it, they would
 // be deleted as if they were old.
 result<> opening::begin_after_loss() {
-  if (who_.start == storage::first_batch_number || who_.created.voters != std::vector{who_.self} ||
+  const bool was_read =
+      who_.reached_offset != byte_offset{} || who_.reached_record != record_number{};
+  // Only a log that begins after its first batch has a file that says where it begins.
+  const auto first = was_read ? std::max(who_.start, batch_number{2}) : who_.start;
+  if (first == storage::first_batch_number || who_.created.voters != std::vector{who_.self} ||
       door_.exists(policy_.directory) ||
       (environment_.extents != nullptr && environment_.extents->find(policy_.log)))
     return {};
-  const auto state = replica_state::at(policy_.log, who_.start, term{}, {{}, who_.created});
+  const auto state = replica_state::at(policy_.log, first, term{}, {{}, who_.created});
   storage::log_start start;
   start.log = policy_.log;
-  start.next_number = who_.start;
+  start.next_number = first;
+  start.next_offset = who_.reached_offset;
+  start.next_record = who_.reached_record;
   return begin_replica_at(door_, policy_.directory, state, start, {}, storage::first_batch_number,
                           storage::first_batch_number);
 }

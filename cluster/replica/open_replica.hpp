@@ -42,6 +42,9 @@ struct replica_identity {
   /// the same, because the only replica was lost.
   batch_number start{1};
   bool from_bucket = false; ///< The log has once lost all its replicas, and was restored.
+  /// The highest committed position in a lost log, which begins there if it has no files.
+  byte_offset reached_offset{};
+  record_number reached_record{};
 };
 
 /// Finishes what a crash left half done: a retention that was decided, a new start. The segment

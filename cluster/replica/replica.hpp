@@ -239,7 +239,7 @@ class replica final : private runtime::blocking_job {
   /// log::border() on; earlier ones are ignored. The owner is woken when the border has moved, or
   /// the write has failed. The errors are throttled and log_opening, after which the owner retries;
   /// unsupported below format level 5; and those of log::begin_offload().
-  result<> offload(moment at, std::vector<storage::remote_row> rows);
+  result<> offload(moment at, std::vector<storage::remote::segment_metadata> rows);
 
   // -- what is known ---------------------------------------------------------------------------
   [[nodiscard]] const raft& core() const noexcept { return *core_; }
@@ -337,7 +337,7 @@ class replica final : private runtime::blocking_job {
   void note_upkeep_result(bool of_remote_part);
 
   // replica_offload.cpp has the jobs that change the remote part.
-  void submit_remote_job(storage::remote_job job);
+  void submit_remote_job(storage::remote::manifest_job job);
   void finish_remote_job();
   // blocking_job
   void run() override;

@@ -10,7 +10,7 @@
 #include "cluster/replica/compaction_leader.hpp"
 #include "cluster/replica/snapshot_copy.hpp"
 #include "storage/log/compacted_job.hpp"
-#include "storage/remote/remote_job.hpp"
+#include "storage/remote/manifest_job.hpp"
 
 namespace lance::cluster {
 
@@ -26,7 +26,7 @@ struct compaction_view {
 /// The replica changes its front part by one job after the other.
 struct compacted_upkeep {
   storage::compacted_job job;
-  std::unique_ptr<storage::remote_job> remote;     ///< The job is under way.
+  std::unique_ptr<storage::remote::manifest_job> remote; ///< The job is under way.
   std::vector<std::string> removed_early;          ///< Only a planted bug names segments here.
   std::vector<storage::compacted_facts> discarded; ///< No list has ever named these files.
   batch_number retention_start;

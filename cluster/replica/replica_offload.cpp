@@ -1,4 +1,4 @@
-// A replica offloads segments: it appends their rows to the remote list, and then trims them as it
+// A replica offloads segments: it appends their rows to the manifest, and then trims them as it
 // trims compacted ones. The jobs of the list take turns with retention and with reopening.
 #include <algorithm>
 #include <utility>
@@ -28,7 +28,7 @@ batch_number replica::offload_limit(bool ignore_replicas) const noexcept {
   return limit;
 }
 
-result<> replica::offload(moment at, std::vector<storage::remote_row> rows) {
+result<> replica::offload(moment at, std::vector<storage::remote::segment_metadata> rows) {
   at_ = at;
   if (runtime::level_of(shared_.environment->formats) < runtime::remote_level)
     return fail(errc::unsupported);
@@ -49,8 +49,8 @@ result<> replica::offload(moment at, std::vector<storage::remote_row> rows) {
   return {};
 }
 
-void replica::submit_remote_job(storage::remote_job job) {
-  compaction_->upkeep.remote = std::make_unique<storage::remote_job>(std::move(job));
+void replica::submit_remote_job(storage::remote::manifest_job job) {
+  compaction_->upkeep.remote = std::make_unique<storage::remote::manifest_job>(std::move(job));
   submit_job(deed::remote);
   if (job_done_) // The node has no helper thread.
     owner_.wake(*this);

@@ -151,9 +151,9 @@ result<> snapshot_copy::prepare_new_start(const std::string& directory,
     return storage::write_compacted_list(files, directory, *new_list_,
                                          storage::next_compacted_list_name);
   const auto renamed =
-      files.rename(storage::remote_list_path(directory, storage::copied_remote_list_name),
-                   storage::remote_list_path(directory, storage::next_remote_list_name));
-  return renamed ? files.sync_directory(storage::remote_directory(directory)) : renamed;
+      files.rename(storage::remote::manifest_path(directory, storage::remote::copied_manifest_name),
+                   storage::remote::manifest_path(directory, storage::remote::next_manifest_name));
+  return renamed ? files.sync_directory(storage::remote::manifest_directory(directory)) : renamed;
 }
 
 } // namespace lance::cluster

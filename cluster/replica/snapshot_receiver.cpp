@@ -196,7 +196,7 @@ void snapshot_receiver::clean_up(std::uint64_t now_ns) {
   start([this, unused = std::exchange(finished_, {}), has_rows] {
     if (has_rows)
       (void)environment_.door->remove(
-          storage::remote_list_path(directory_, storage::copied_remote_list_name));
+          storage::remote::manifest_path(directory_, storage::remote::copied_manifest_name));
     return remove(unused);
   });
 }

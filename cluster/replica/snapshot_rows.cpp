@@ -10,7 +10,7 @@ snapshot_rows::snapshot_rows(storage::disk& files, std::string directory,
       log_(start.log), border_{start.next_number, start.next_offset, start.next_record} {}
 
 result<> snapshot_rows::append(byte_view piece) {
-  const auto rows = storage::decode_sent_rows(piece);
+  const auto rows = storage::remote::decode_sent_entries(piece);
   if (!rows)
     return tl::unexpected(rows.error());
   const auto end = storage::end_place(rows->back().facts);
@@ -19,8 +19,8 @@ result<> snapshot_rows::append(byte_view piece) {
   // The leader's retention has passed the rows that the copy has, so the list begins later.
   if (storage::begin_place(rows->front().facts) != end_) {
     list_.reset();
-    auto made =
-        storage::remote_list::create(disk_, directory_, log_, storage::copied_remote_list_name);
+    auto made = storage::remote::manifest::create(disk_, directory_, log_,
+                                                  storage::remote::copied_manifest_name);
     if (!made)
       return tl::unexpected(made.error());
     list_.emplace(std::move(*made));

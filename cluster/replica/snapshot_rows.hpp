@@ -1,4 +1,4 @@
-// A follower's copy of its leader's remote list. The copy lies beside the follower's own list until
+// A follower's copy of its leader's manifest. The copy lies beside the follower's own list until
 // the new start of the log installs it.
 //
 // append() blocks. The object has one owner on any thread, who removes an unfinished copy.
@@ -8,7 +8,7 @@
 #include <string>
 
 #include "storage/format/log_start.hpp"
-#include "storage/remote/remote_list.hpp"
+#include "storage/remote/manifest.hpp"
 
 namespace lance::cluster {
 
@@ -31,7 +31,7 @@ class snapshot_rows {
   log_id log_;
   storage::log_place border_;
   storage::log_place end_{batch_number{}, {}, {}};
-  std::optional<storage::remote_list> list_;
+  std::optional<storage::remote::manifest> list_;
 };
 
 } // namespace lance::cluster

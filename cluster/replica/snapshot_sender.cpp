@@ -121,9 +121,9 @@ result<> snapshot_sender::read(const std::string& path) {
 }
 
 result<> snapshot_sender::read_rows(const std::string& directory, log_id log) {
-  auto bytes = storage::read_sent_rows(*environment_.door, directory, log,
-                                       batch_number{read_->reply.position},
-                                       batch_number{read_->reply.file}, chosen_.append_bytes);
+  auto bytes = storage::remote::read_sent_entries(
+      *environment_.door, directory, log, batch_number{read_->reply.position},
+      batch_number{read_->reply.file}, chosen_.append_bytes);
   if (!bytes)
     return tl::unexpected(bytes.error());
   read_->bytes = std::move(*bytes);

@@ -1,4 +1,4 @@
-// The leader reads the pieces of its compacted files, or of its remote list, for the followers that
+// The leader reads the pieces of its compacted files, or of its manifest, for the followers that
 // copy them, one piece at a time. The sender also knows which followers copy, because a switch
 // would replace their files.
 //

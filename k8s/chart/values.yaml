@@ -167,6 +167,9 @@ remote:
     stsEndpoint: ""
     roleArn: ""
     audience: sts.amazonaws.com
+  # Each upload asks the store for this encryption: AES256, or aws:kms with an optional key.
+  serverSideEncryption: ""
+  kmsKeyId: ""
   # The cache for records from the bucket lies on the volume, and may take half of it at most.
   cacheSize: 1Gi
   # All topics are uploaded, so that the bucket can restore them.

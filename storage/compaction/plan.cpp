@@ -19,6 +19,18 @@ std::uint64_t age_of_last_batch(const aging_segment& each, const moment& now) no
   return age_or_seen(each.facts.last_moment(), each.seen.last_ns, now);
 }
 
+// The restore of a lost log converts segments of any age to dirty compacted files. Returns how long
+// the youngest one still has to wait. A file is at least as old as the segments after it.
+std::uint64_t remaining_lag_ns(const compacted_list& list, std::span<const aging_segment> segments,
+                               std::uint64_t min_lag_ns, const moment& now) noexcept {
+  if (list.files.empty() ||
+      list.files.back().covers.end_record <= std::max(list.clean_end, list.mapped_end))
+    return 0;
+  const auto age = std::max(age_ns(list.files.back().covers.last_moment(), now).value_or(0),
+                            segments.empty() ? 0 : age_of_first_batch(segments.front(), now));
+  return min_lag_ns - std::min(age, min_lag_ns);
+}
+
 } // namespace
 
 compaction_ages compaction_ages_of(std::span<const aging_segment> segments, bool last_is_active,
@@ -70,6 +82,15 @@ compaction_plan plan_compaction(const compacted_list& list, std::span<const agin
       const bool young = age_of_last_batch(segments[at], now) < settings.min_lag_ns;
       plan.state = at >= closed ? open_segment : young ? min_lag : replica;
     }
+  }
+
+  // Each pass maps the keys of all dirty files, whatever its limit is.
+  if (const auto wait_ns = remaining_lag_ns(list, segments, settings.min_lag_ns, now);
+      wait_ns > 0) {
+    plan.state = min_lag;
+    if (settings.min_lag_ns < wire::compaction_ns_max)
+      plan.due_in_ns = wait_ns;
+    return plan;
   }
 
   // A full key map, a crash or an error has ended the last pass early.

@@ -42,6 +42,8 @@ struct compaction_plan {
   /// The pass gets this limit. A pass that is due only for tombstones takes no segments.
   batch_number limit{};
   std::uint64_t dirty_bytes = 0; ///< The log has so many bytes behind the clean end.
+  /// Time until the dirty compacted files have passed min.compaction.lag.ms.
+  std::optional<std::uint64_t> due_in_ns{};
 
   [[nodiscard]] bool due() const noexcept { return state == wire::compaction_state::queued; }
 };

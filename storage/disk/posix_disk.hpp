@@ -16,7 +16,7 @@ struct posix_disk_options {
   runtime::uring* ring = nullptr;
   /// Without a ring: runs writes and reads; the lane calls its deliver(). Null: system calls
   /// block the caller.
-  runtime::blocking_thread* helper = nullptr;
+  runtime::job_runner* helper = nullptr;
   bool allow_direct = true; ///< false ignores open_options::direct
   /// What direct writes of an open file have to be aligned to.
   alignment_question alignment = alignment_of;

@@ -16,7 +16,7 @@ namespace lance::storage {
 class posix_file : public file {
  public:
   /// Takes over the descriptor. `helper` may be null and outlives the file.
-  posix_file(int descriptor, bool direct, runtime::blocking_thread* helper) noexcept
+  posix_file(int descriptor, bool direct, runtime::job_runner* helper) noexcept
       : descriptor_(descriptor), direct_(direct), helper_(helper) {}
   ~posix_file() override;
   posix_file(const posix_file&) = delete;
@@ -45,7 +45,7 @@ class posix_file : public file {
   int descriptor_;
   bool direct_;
   bool read_ahead_ = true;
-  runtime::blocking_thread* helper_;
+  runtime::job_runner* helper_;
 };
 
 } // namespace lance::storage

@@ -19,7 +19,7 @@
 //       log.start                               where the numbers go on when no segment is left
 //       recycled-<first batch>.spare            a dropped segment's file, kept to be the next
 //       compacted/                              the compacted part (compacted_list.hpp)
-//       remote/                                 the remote part (remote_list.hpp)
+//       remote/                                 the remote part (manifest.hpp)
 // clang-format on
 #pragma once
 

@@ -524,12 +524,12 @@ void log::finish_compacted_job(compacted_job& job) {
 
 // -- the bucket ----------------------------------------------------------------------------------
 
-result<object_source> log::source_of_object(batch_number first) {
+result<remote::object_source> log::source_of_object(batch_number first) {
   const auto later = core_->segments_from(first);
   if (later.empty() || later.front()->facts().id.first != first ||
       later.front()->growing() != nullptr)
     return fail(errc::offset_out_of_range);
-  object_source source{directory(), id(), core_->with_outcomes(later)};
+  remote::object_source source{directory(), id(), core_->with_outcomes(later)};
   const auto previous = find_number(batch_number{first.value - 1});
   if (previous)
     source.previous_crc = previous->entry.header_crc;
@@ -548,9 +548,9 @@ batch_number log::plan_offload(const moment& now, const retention_policy& local)
   return count == 0 ? border() : own.segments[count - 1].facts.end_number();
 }
 
-result<remote_job> log::begin_offload(std::vector<remote_row> rows) {
+result<remote::manifest_job> log::begin_offload(std::vector<remote::segment_metadata> rows) {
   const auto own = core_->from_border();
-  const auto is_row_of = [](const remote_row& row, const auto& each) {
+  const auto is_row_of = [](const remote::segment_metadata& row, const auto& each) {
     return row.facts == each->facts() && each->growing() == nullptr;
   };
   if (rows.empty() || rows.size() > own.size() || !core_->may_offload() ||
@@ -559,10 +559,10 @@ result<remote_job> log::begin_offload(std::vector<remote_row> rows) {
   if (core_->remote == nullptr)
     core_->open_remote({});
   auto job = core_->remote->make_job({});
-  job.border = end_place(rows.back().facts);
+  job.local_start = end_place(rows.back().facts);
   for (const auto& gap : core_->report.missing) // The border must be the beginning of a segment.
-    if (gap.from.number == job.border.number)
-      job.border = gap.to;
+    if (gap.from.number == job.local_start.number)
+      job.local_start = gap.to;
   job.added = std::move(rows);
   // The trim of a log that others may get reads the index for its producers.
   job.may_delete_index = core_->writer.policy().unshared;
@@ -573,12 +573,12 @@ bool log::has_remote_job(batch_number start) const noexcept {
   return core_->remote != nullptr && core_->remote->has_job(start) && core_->may_change_part();
 }
 
-remote_job log::take_remote_job(batch_number start) {
+remote::manifest_job log::take_remote_job(batch_number start) {
   LANCE_CHECK(has_remote_job(start), start.value);
   return core_->remote->make_job(start);
 }
 
-void log::finish_remote_job(remote_job& job) {
+void log::finish_remote_job(remote::manifest_job& job) {
   auto& changed = *core_->remote;
   const auto previous = changed.border().number;
   changed.finish(job);

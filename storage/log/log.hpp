@@ -37,15 +37,18 @@
 #include "storage/segments/spare_shelf.hpp"
 #include "storage/segments/tail_cache.hpp"
 
+namespace lance::storage::remote {
+struct object_source;
+struct manifest_job;
+struct segment_metadata;
+} // namespace lance::storage::remote
+
 namespace lance::storage {
 
 struct compacted_job;
 struct compacted_list;
 struct compaction_switch;
-struct object_source;
 struct pass_input;
-struct remote_job;
-struct remote_row;
 
 /// What happened since the last take_progress().
 struct log_progress {
@@ -271,20 +274,21 @@ class log {
   }
   /// Returns what segment_object needs for the closed segment that begins with this batch. The
   /// errors are those of finding.
-  [[nodiscard]] result<object_source> source_of_object(batch_number first);
+  [[nodiscard]] result<remote::object_source> source_of_object(batch_number first);
   /// Returns where the closed segments end that the disk does not keep by the `local` policy. The
   /// result is border() if there are none, or if the log cannot have a remote part now.
   [[nodiscard]] batch_number plan_offload(const moment& now, const retention_policy& local);
   /// Returns the job that adds the rows to the remote part. The caller has seen their objects in
   /// the bucket. The error is invalid_request unless they are the rows of the first closed segments
   /// from the border on, and the log can have a remote part.
-  [[nodiscard]] result<remote_job> begin_offload(std::vector<remote_row> rows);
+  [[nodiscard]] result<remote::manifest_job>
+  begin_offload(std::vector<remote::segment_metadata> rows);
   /// Returns whether a job is due: a failed write has left the list in doubt, or rows lie below
   /// `start`, which retention or DeleteRecords has decided.
   [[nodiscard]] bool has_remote_job(batch_number start) const noexcept;
-  [[nodiscard]] remote_job take_remote_job(batch_number start);
+  [[nodiscard]] remote::manifest_job take_remote_job(batch_number start);
   /// Takes a job back after its run(), also a failed one. Readers use a written list from now on.
-  void finish_remote_job(remote_job& job);
+  void finish_remote_job(remote::manifest_job& job);
 
   // -- retention -------------------------------------------------------------------------------
   /// Retention sees the front part as the oldest segments, and then the segments from the border

@@ -6,7 +6,7 @@
 #include "runtime/check.hpp"
 #include "runtime/plant.hpp"
 #include "storage/log/block_load.hpp"
-#include "storage/remote/piece_cache.hpp"
+#include "storage/remote/chunk_cache.hpp"
 
 namespace lance::storage {
 
@@ -107,7 +107,7 @@ struct read_operation::progress final : read_request {
   result<> ending; // what finish() will say if nothing was copied
 
   std::shared_ptr<segment> in;
-  pinned_piece* piece = nullptr; // The read is in this piece of the remote part.
+  remote::pinned_chunk* piece = nullptr; // The read is in this piece of the remote part.
   index_entry entry;
   // The page of `entry` may leave the cache while the batch is read, so the read keeps these two.
   byte_offset stored_offset;      // The compacted file has this offset in the entry.
@@ -222,7 +222,7 @@ bool read_operation::progress::starts_again_after(const error& why) {
 bool read_operation::progress::find_previous_crc() {
   const auto first = in->facts().id.first;
   if (at == first)
-    previous_crc = piece != nullptr ? piece->piece().previous_crc : chain_seed(from->id(), first);
+    previous_crc = piece != nullptr ? piece->chunk().previous_crc : chain_seed(from->id(), first);
   else if (at == entry_end)
     previous_crc = entry.header_crc;
   else
@@ -308,7 +308,7 @@ read_operation::progress::step read_operation::progress::find_compacted_batch() 
 
 void read_operation::progress::begin_piece() {
   LANCE_CHECK(operation->shape == read_shape::bytes || operation->shape == read_shape::batches);
-  in = pinned_piece::as_segment(operation->piece);
+  in = remote::pinned_chunk::as_segment(operation->piece);
   started = offset = operation->start;
   const auto& facts = in->facts();
   if (const auto opened = piece->finish_opening(); !opened) {

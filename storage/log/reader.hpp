@@ -17,9 +17,11 @@
 #include "storage/log/log.hpp"
 #include "wire/checksum.hpp"
 
-namespace lance::storage {
+namespace lance::storage::remote {
+class pinned_chunk;
+}
 
-class pinned_piece;
+namespace lance::storage {
 
 enum class read_shape : std::uint8_t {
   bytes,   ///< payload bytes [start, start + n), beginning and ending anywhere
@@ -65,7 +67,7 @@ class read_operation {
   /// With a piece of remote_part::open_piece(), the read stays in that piece, and has the shape
   /// `bytes` or `batches`. The owner resets the pointer. A piece that does not verify leaves the
   /// cache, and the error is log_opening: the reader's next attempt loads it again.
-  std::shared_ptr<pinned_piece> piece;
+  std::shared_ptr<remote::pinned_chunk> piece;
   /// Shape image: starts at this batch, and `start` is ignored.
   std::optional<batch_number> start_number;
   byte_offset limit{~std::uint64_t{0}};         ///< not past this offset (the committed end)

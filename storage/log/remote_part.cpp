@@ -15,7 +15,7 @@ namespace {
 constexpr batch_number number_of_list_damage{0};
 
 // The index of a piece was right when it was written, so a search fails only on a faulty disk.
-tl::unexpected<error> search_failed_in(pinned_piece& in) {
+tl::unexpected<error> search_failed_in(remote::pinned_chunk& in) {
   if (in.index().failed() && in.index().failure().code == errc::loading)
     return fail(errc::loading);
   in.discard();
@@ -25,7 +25,8 @@ tl::unexpected<error> search_failed_in(pinned_piece& in) {
 } // namespace
 
 remote_part::remote_part(const log_environment& environment, const log_policy& policy,
-                         damage_list& damage, segment_list& segments, list_summary summary)
+                         damage_list& damage, segment_list& segments,
+                         remote::manifest_summary summary)
     : environment_(environment), policy_(policy), damage_(damage), segments_(segments),
       grown_ns_(elapsed_ns(*environment.clock)) {
   trails_.fill(byte_offset{~std::uint64_t{0}});
@@ -39,17 +40,17 @@ void remote_part::note_corrupted_list() {
     report_damaged_remote_part(policy_, "a row of the list is corrupted");
 }
 
-result<listed_row> remote_part::load_row(std::uint64_t ordinal) {
+result<remote::manifest_entry> remote_part::load_row(std::uint64_t ordinal) {
   auto& loads = *environment_.loads;
   if (row_source_ == 0)
     row_source_ = loads.new_source();
   if (const auto cached = loads.find({row_source_, ordinal}); !cached.empty())
-    return wire::from_fixed<listed_row>(cached);
+    return wire::from_fixed<remote::manifest_entry>(cached);
   const auto read = [files = environment_.door, directory = policy_.directory, log = policy_.log,
                      ordinal] {
-    auto list = remote_list::open(*files, directory, log);
-    return list.and_then([ordinal](remote_list& open) { return open.row(ordinal); })
-        .map([](const listed_row& row) {
+    auto list = remote::manifest::open(*files, directory, log);
+    return list.and_then([ordinal](remote::manifest& open) { return open.entry(ordinal); })
+        .map([](const remote::manifest_entry& row) {
           const auto bytes = wire::to_array(row);
           return std::vector<std::byte>(bytes.begin(), bytes.end());
         });
@@ -57,12 +58,12 @@ result<listed_row> remote_part::load_row(std::uint64_t ordinal) {
   return tl::unexpected(loads.load({row_source_, ordinal}, read));
 }
 
-result<remote_list> remote_part::open_list() {
+result<remote::manifest> remote_part::open_list() {
   if (lost_)
     return fail(errc::corrupt);
   if (environment_.loads == nullptr)
-    return remote_list::open(*environment_.door, policy_.directory, policy_.log);
-  return remote_list::over([this](std::uint64_t ordinal) { return load_row(ordinal); });
+    return remote::manifest::open(*environment_.door, policy_.directory, policy_.log);
+  return remote::manifest::over([this](std::uint64_t ordinal) { return load_row(ordinal); });
 }
 
 template <class Work>
@@ -79,22 +80,22 @@ auto remote_part::with_list(Work work) {
 }
 
 template <class Place>
-result<listed_row> remote_part::find_row(Place wanted, Place log_place::*member) {
+result<remote::manifest_entry> remote_part::find_row(Place wanted, Place log_place::*member) {
   if (wanted < start_.*member || wanted >= border_.*member)
     return fail(errc::offset_out_of_range);
-  const auto is_before = [=](const listed_row& each) {
-    return end_place(each.row.facts).*member <= wanted;
+  const auto is_before = [=](const remote::manifest_entry& each) {
+    return end_place(each.metadata.facts).*member <= wanted;
   };
-  const auto has_place = [=](const listed_row& each) {
-    return begin_place(each.row.facts).*member <= wanted && !is_before(each);
+  const auto has_place = [=](const remote::manifest_entry& each) {
+    return begin_place(each.metadata.facts).*member <= wanted && !is_before(each);
   };
   for (const auto* each : {&recent_, &summary_.front, &summary_.back})
     if (has_place(*each))
       return *each;
-  return with_list([&](remote_list& list) -> result<listed_row> {
+  return with_list([&](remote::manifest& list) -> result<remote::manifest_entry> {
     const auto found =
         list.prefix_end(is_before(recent_) ? recent_.ordinal + 1 : list.first(), is_before)
-            .and_then([&](std::uint64_t ordinal) { return list.row(ordinal); });
+            .and_then([&](std::uint64_t ordinal) { return list.entry(ordinal); });
     if (found && !has_place(*found))
       return fail(errc::corrupt);
     recent_ = found.value_or(recent_);
@@ -102,43 +103,43 @@ result<listed_row> remote_part::find_row(Place wanted, Place log_place::*member)
   });
 }
 
-result<listed_row> remote_part::row_at(std::uint64_t ordinal) {
+result<remote::manifest_entry> remote_part::row_at(std::uint64_t ordinal) {
   if (ordinal == summary_.first || ordinal + 1 == summary_.end)
     return ordinal == summary_.first ? summary_.front : summary_.back;
-  return with_list([ordinal](remote_list& list) { return list.row(ordinal); });
+  return with_list([ordinal](remote::manifest& list) { return list.entry(ordinal); });
 }
 
-result<listed_row> remote_part::first_visible_row() {
+result<remote::manifest_entry> remote_part::first_visible_row() {
   if (lost_)
     return fail(errc::corrupt);
   return hidden_ <= start_.record ? summary_.front : find_row(hidden_, &log_place::record);
 }
 
-result<remote_row> remote_part::row_with(batch_number number) {
-  return find_row(number, &log_place::number).map([](const auto& found) { return found.row; });
+result<remote::segment_metadata> remote_part::row_with(batch_number number) {
+  return find_row(number, &log_place::number).map([](const auto& found) { return found.metadata; });
 }
 
-result<remote_row> remote_part::row_with(byte_offset offset) {
-  return find_row(offset, &log_place::offset).map([](const auto& found) { return found.row; });
+result<remote::segment_metadata> remote_part::row_with(byte_offset offset) {
+  return find_row(offset, &log_place::offset).map([](const auto& found) { return found.metadata; });
 }
 
-result<remote_row> remote_part::row_with(record_number record) {
-  return find_row(record, &log_place::record).map([](const auto& found) { return found.row; });
+result<remote::segment_metadata> remote_part::row_with(record_number record) {
+  return find_row(record, &log_place::record).map([](const auto& found) { return found.metadata; });
 }
 
 result<batch_glance> remote_part::glance_at(byte_offset offset) {
   if (offset >= border_.offset)
     return front_part::glance_at(offset);
-  return row_with(offset).map([](const remote_row& row) {
+  return row_with(offset).map([](const remote::segment_metadata& row) {
     return batch_glance{row.facts.id.first, row.facts.first_moment(), row.first_term};
   });
 }
 
 // -- pieces --------------------------------------------------------------------------------------
 
-result<remote_part::trailer_pointer> remote_part::trailer_of(const remote_row& row,
+result<remote_part::trailer_pointer> remote_part::trailer_of(const remote::segment_metadata& row,
                                                              wished_place place) {
-  const auto key = key_of(policy_.log, row);
+  const auto key = remote::key_of(policy_.log, row);
   auto found = recent_trailer_.lock();
   if (found == nullptr || found->key() != key)
     found = environment_.pieces != nullptr ? environment_.pieces->find_trailer(key) : nullptr;
@@ -148,25 +149,26 @@ result<remote_part::trailer_pointer> remote_part::trailer_of(const remote_row& r
   }
   recent_trailer_ = found;
   // The object has the name of the row's segment, and is another one.
-  return found->row.facts == row.facts ? result<trailer_pointer>{found} : fail(errc::io_failed);
+  return found->metadata.facts == row.facts ? result<trailer_pointer>{found}
+                                            : fail(errc::io_failed);
 }
 
-result<std::shared_ptr<pinned_piece>> remote_part::pin(const segment_trailer& trailer,
-                                                       std::size_t piece) {
+result<std::shared_ptr<remote::pinned_chunk>>
+remote_part::pin(const remote::segment_trailer& trailer, std::size_t piece) {
   if (auto found = environment_.pieces->pin({trailer.key(), piece})) {
     found->use(environment_.loads);
     return found;
   }
-  missing_ = {policy_.log, trailer.row, trailer.pieces[piece].facts.id.first};
+  missing_ = {policy_.log, trailer.metadata, trailer.chunks[piece].facts.id.first};
   return fail(errc::not_here);
 }
 
-result<std::shared_ptr<pinned_piece>> remote_part::open_piece(const located_batch& batch) {
+result<std::shared_ptr<remote::pinned_chunk>> remote_part::open_piece(const located_batch& batch) {
   const auto number = batch.number;
   auto found =
       row_with(number)
-          .and_then([&](const remote_row& row) { return trailer_of(row, number); })
-          .and_then([&](const auto& known) { return pin(*known, known->piece_with(number)); });
+          .and_then([&](const remote::segment_metadata& row) { return trailer_of(row, number); })
+          .and_then([&](const auto& known) { return pin(*known, known->chunk_with(number)); });
   if (!found)
     return found;
   const auto opened = (*found)->open(*environment_.door);
@@ -174,8 +176,8 @@ result<std::shared_ptr<pinned_piece>> remote_part::open_piece(const located_batc
 }
 
 result<bool> remote_part::is_aborted(batch_number number) {
-  const auto trailer =
-      row_with(number).and_then([&](const remote_row& row) { return trailer_of(row); });
+  const auto trailer = row_with(number).and_then(
+      [&](const remote::segment_metadata& row) { return trailer_of(row); });
   if (!trailer)
     return tl::unexpected(trailer.error());
   const auto outcome = (*trailer)->outcome_of(number);
@@ -185,18 +187,18 @@ result<bool> remote_part::is_aborted(batch_number number) {
 }
 
 void remote_part::expect(byte_offset offset) {
-  const auto trailer =
-      row_with(offset).and_then([&](const remote_row& row) { return trailer_of(row); });
+  const auto trailer = row_with(offset).and_then(
+      [&](const remote::segment_metadata& row) { return trailer_of(row); });
   if (trailer)
-    environment_.pieces->expect({(*trailer)->key(), (*trailer)->piece_with(offset)});
+    environment_.pieces->expect({(*trailer)->key(), (*trailer)->chunk_with(offset)});
 }
 
-std::vector<piece_wish> remote_part::wishes_ahead(byte_offset begin, byte_offset end) {
+std::vector<remote::chunk_request> remote_part::wishes_ahead(byte_offset begin, byte_offset end) {
   const auto trail = std::ranges::find(trails_, begin);
   const bool continues = trail != trails_.end();
   std::shift_right(trails_.begin(), continues ? trail + 1 : trails_.end(), 1);
   trails_.front() = end;
-  std::vector<piece_wish> wishes;
+  std::vector<remote::chunk_request> wishes;
   if (!continues || environment_.pieces == nullptr)
     return wishes;
   const auto current = recent_;
@@ -205,15 +207,15 @@ std::vector<piece_wish> remote_part::wishes_ahead(byte_offset begin, byte_offset
     const auto row = row_with(end);
     if (!row)
       break;
-    const piece_wish wish{policy_.log, *row, std::exchange(end, row->facts.end_offset),
-                          piece_use::ahead};
+    const remote::chunk_request wish{policy_.log, *row, std::exchange(end, row->facts.end_offset),
+                                     remote::chunk_use::ahead};
     if (row->is_gap())
       continue;
     const auto trailer = environment_.pieces->find_trailer(wish.key());
-    const auto piece = trailer != nullptr ? wish.piece_in(*trailer) : std::nullopt;
+    const auto piece = trailer != nullptr ? wish.chunk_in(*trailer) : std::nullopt;
     if (piece)
-      end = trailer->pieces[*piece].facts.end_offset;
-    pieces += piece ? 1 : row->facts.file_bytes / row->piece_bytes + 1;
+      end = trailer->chunks[*piece].facts.end_offset;
+    pieces += piece ? 1 : row->facts.file_bytes / row->chunk_bytes + 1;
     if (!piece || !environment_.pieces->expect({wish.key(), *piece}))
       wishes.push_back(wish);
   }
@@ -223,7 +225,8 @@ std::vector<piece_wish> remote_part::wishes_ahead(byte_offset begin, byte_offset
 
 // -- finding -------------------------------------------------------------------------------------
 
-result<located_batch> remote_part::visible_batch(pinned_piece& in, std::optional<std::size_t> at) {
+result<located_batch> remote_part::visible_batch(remote::pinned_chunk& in,
+                                                 std::optional<std::size_t> at) {
   const located_batch found{batch_number{in.facts().id.first.value + at.value_or(0)},
                             in.index().entry(at.value_or(0))};
   if (!at || in.index().failed())
@@ -237,18 +240,18 @@ result<located_batch> remote_part::find_below_border(Place wanted, Place log_pla
   const auto row = find_row(wanted, member);
   if (!row)
     return tl::unexpected(row.error());
-  const auto& facts = row->row.facts;
+  const auto& facts = row->metadata.facts;
   if (hides(facts))
     return find_record(hidden_);
-  if (row->row.is_gap())
+  if (row->metadata.is_gap())
     return by_offset ? find_offset(facts.end_offset) : find_record(facts.end_record);
   // Only the trailer says whether an offset lies in a piece with deleted records alone.
   const bool is_sure = !by_offset || facts.first_record >= hidden_;
-  const auto trailer = trailer_of(row->row, is_sure ? wished_place{wanted} : wished_place{});
+  const auto trailer = trailer_of(row->metadata, is_sure ? wished_place{wanted} : wished_place{});
   if (!trailer)
     return tl::unexpected(trailer.error());
-  const auto piece = (*trailer)->piece_with(wanted);
-  if (hides((*trailer)->pieces[piece].facts))
+  const auto piece = (*trailer)->chunk_with(wanted);
+  if (hides((*trailer)->chunks[piece].facts))
     return find_record(hidden_);
   const auto in = pin(**trailer, piece);
   if (!in)
@@ -275,26 +278,27 @@ result<located_batch> remote_part::find_time(std::uint64_t time_ns, const moment
   const auto of_last_row = [this](std::size_t) { return last_row().facts.last_moment(); };
   if (hides_all() || (!lost_ && first_since(time_ns, 1, of_last_row, now) == 1))
     return find_time_from_border(segments_, time_ns, now);
-  const auto row = first_visible_row().and_then([&](const listed_row& first) {
-    return with_list([&](remote_list& list) -> result<listed_row> {
+  const auto row = first_visible_row().and_then([&](const remote::manifest_entry& first) {
+    return with_list([&](remote::manifest& list) -> result<remote::manifest_entry> {
       result<> read;
       const auto of_row = [&](std::size_t at) {
-        const auto found = read ? list.row(first.ordinal + at) : tl::unexpected(read.error());
+        const auto found = read ? list.entry(first.ordinal + at) : tl::unexpected(read.error());
         read = found ? read : tl::unexpected(found.error());
-        return found ? found->row.facts.last_moment() : moment{};
+        return found ? found->metadata.facts.last_moment() : moment{};
       };
       const auto at = first_since(time_ns, list.end() - first.ordinal, of_row, now);
-      return read.and_then([&] { return list.row(std::min(first.ordinal + at, list.end() - 1)); });
+      return read.and_then(
+          [&] { return list.entry(std::min(first.ordinal + at, list.end() - 1)); });
     });
   });
   if (!row)
     return tl::unexpected(row.error());
-  if (row->row.is_gap())
-    return find_offset(row->row.facts.end_offset);
-  const auto trailer = trailer_of(row->row);
+  if (row->metadata.is_gap())
+    return find_offset(row->metadata.facts.end_offset);
+  const auto trailer = trailer_of(row->metadata);
   if (!trailer)
     return tl::unexpected(trailer.error());
-  const auto& pieces = (*trailer)->pieces;
+  const auto& pieces = (*trailer)->chunks;
   const auto of_piece = [&](std::size_t at) { return pieces[at].facts.last_moment(); };
   const auto piece =
       std::min(first_since(time_ns, pieces.size(), of_piece, now), pieces.size() - 1);
@@ -308,27 +312,29 @@ result<located_batch> remote_part::find_time(std::uint64_t time_ns, const moment
 result<greatest_times> remote_part::all_times() {
   if (all_times_)
     return *all_times_;
-  const auto found = with_list([](remote_list& list) { return list.times_from(list.first()); });
+  const auto found =
+      with_list([](remote::manifest& list) { return list.times_from(list.first()); });
   if (found)
     all_times_ = *found;
   return found;
 }
 
 // Only the first visible row may pass the test by deleted records alone, so the loop is short.
-result<located_batch> remote_part::first_batch_with(const remote_list::times_test& holds,
+result<located_batch> remote_part::first_batch_with(const remote::manifest::times_test& holds,
                                                     const moment& now) {
   const auto first = first_visible_row();
   if (!first)
     return tl::unexpected(first.error());
   for (auto from = first->ordinal;;) {
-    const auto row = with_list([&](remote_list& list) { return list.find_times(from, holds); });
+    const auto row =
+        with_list([&](remote::manifest& list) { return list.find_times(from, holds); });
     if (!row || !*row)
       return row ? fail(errc::offset_out_of_range) : tl::unexpected(row.error());
     from = (*row)->ordinal + 1;
-    const auto trailer = trailer_of((*row)->row);
+    const auto trailer = trailer_of((*row)->metadata);
     if (!trailer)
       return tl::unexpected(trailer.error());
-    const auto& pieces = (*trailer)->pieces;
+    const auto& pieces = (*trailer)->chunks;
     for (std::size_t piece = 0; piece < pieces.size(); ++piece) {
       if (hides(pieces[piece].facts) || !holds(pieces[piece].times))
         continue;
@@ -362,19 +368,19 @@ result<greatest_times> remote_part::visible_times() {
   const auto row = first_visible_row();
   if (!row || hidden_ <= start_.record)
     return row ? all_times() : tl::unexpected(row.error());
-  auto times = with_list([&](remote_list& list) { return list.times_from(row->ordinal + 1); });
+  auto times = with_list([&](remote::manifest& list) { return list.times_from(row->ordinal + 1); });
   const auto with_earlier = [&times](greatest_times earlier) {
     earlier.continue_with(*times);
     return earlier;
   };
-  if (!times || with_earlier(row->row.times) == *times)
+  if (!times || with_earlier(row->metadata.times) == *times)
     return times;
-  if (row->row.facts.first_record >= hidden_)
-    return with_earlier(row->row.times);
-  const auto trailer = trailer_of(row->row);
+  if (row->metadata.facts.first_record >= hidden_)
+    return with_earlier(row->metadata.times);
+  const auto trailer = trailer_of(row->metadata);
   if (!trailer)
     return tl::unexpected(trailer.error());
-  const auto& pieces = (*trailer)->pieces;
+  const auto& pieces = (*trailer)->chunks;
   auto end = pieces.size();
   for (; end > 0 && pieces[end - 1].facts.first_record >= hidden_; --end)
     times = with_earlier(pieces[end - 1].times);
@@ -391,19 +397,20 @@ result<greatest_times> remote_part::visible_times() {
   });
 }
 
-result<located_batch> remote_part::end_of_last_piece_with(const remote_list::times_test& holds) {
+result<located_batch>
+remote_part::end_of_last_piece_with(const remote::manifest::times_test& holds) {
   const auto row =
-      with_list([&](remote_list& list) { return list.find_times(list.first(), holds, true); });
+      with_list([&](remote::manifest& list) { return list.find_times(list.first(), holds, true); });
   if (!row)
     return tl::unexpected(row.error());
   // The times of a row have only its last append, so a clock that was set back may hide the row.
-  const auto& last = *row ? (*row)->row : last_row();
+  const auto& last = *row ? (*row)->metadata : last_row();
   auto facts = last.facts;
   if (*row) {
     const auto trailer = trailer_of(last);
     if (!trailer)
       return tl::unexpected(trailer.error());
-    for (const auto& each : (*trailer)->pieces)
+    for (const auto& each : (*trailer)->chunks)
       facts = holds(each.times) ? each.facts : facts;
   }
   located_batch end{batch_number{facts.end_number().value - 1}, {}};
@@ -435,16 +442,26 @@ result<front_part::batch_pair> remote_part::find_newest_records(batch_number fro
   return last.map([&](const located_batch& second) { return batch_pair{*first, second}; });
 }
 
+result<front_part::batch_pair> remote_part::find_newest_from(record_number first, batch_number from,
+                                                             batch_number end, const moment& now) {
+  const auto hidden = std::exchange(hidden_, std::max(hidden_, first));
+  auto found = find_newest_records(from, end, now);
+  hidden_ = hidden;
+  return found;
+}
+
 // -- retention -----------------------------------------------------------------------------------
 
 result<segment_facts> remote_part::facts_at(std::size_t at) {
-  return row_at(summary_.first + at).map([](const listed_row& found) { return found.row.facts; });
+  return row_at(summary_.first + at).map([](const remote::manifest_entry& found) {
+    return found.metadata.facts;
+  });
 }
 
 result<std::uint64_t> remote_part::bytes_before(std::size_t count) {
   if (count == 0)
     return 0;
-  return row_at(summary_.first + count - 1).map([this](const listed_row& last) {
+  return row_at(summary_.first + count - 1).map([this](const remote::manifest_entry& last) {
     return last.bytes_end - summary_.front.bytes_begin();
   });
 }
@@ -456,26 +473,35 @@ retention_plan remote_part::plan_retention(aging_segments behind, const retentio
   auto bytes_end = summary_.back.bytes_end;
   for (const auto& each : behind.segments)
     bytes_end += each.facts.file_bytes;
-  const auto has_expired = [&](const listed_row& each) {
-    if (policy.max_bytes != 0 && bytes_end - each.bytes_begin() > policy.max_bytes)
+  const auto end_offset =
+      (behind.segments.empty() ? summary_.back.metadata.facts : behind.segments.back().facts)
+          .end_offset;
+  const auto size_from = [&](std::uint64_t bytes, byte_offset offset) {
+    return suffix_size{bytes_end - bytes, end_offset.value - std::min(offset, end_offset).value};
+  };
+  const auto whole =
+      size_from(summary_.front.bytes_begin(), summary_.front.metadata.facts.first_offset);
+  const auto has_expired = [&](const remote::manifest_entry& each) {
+    if (expires_by_size(policy, each.metadata.facts, whole,
+                        size_from(each.bytes_end, each.metadata.facts.end_offset)))
       return true;
-    const auto last = each.row.facts.last_moment();
+    const auto last = each.metadata.facts.last_moment();
     auto age = age_or_seen(last, grown_ns_, now);
     if (!age_ns(last, now) && each.ordinal + 1 < summary_.end)
       if (const auto next = row_at(each.ordinal + 1))
-        age = std::max(age, age_ns(next->row.facts.first_moment(), now).value_or(0));
+        age = std::max(age, age_ns(next->metadata.facts.first_moment(), now).value_or(0));
     return policy.max_age_ns != 0 && age >= policy.max_age_ns;
   };
   auto end = summary_.first;
   if (!lost_ && has_expired(summary_.front))
-    end = with_list([&](remote_list& list) {
+    end = with_list([&](remote::manifest& list) {
             return list.prefix_end(list.first() + 1, has_expired);
           }).value_or(end);
   plan.drop = end - summary_.first + (end == summary_.end && !lost_ ? plan.drop : 0);
   // A gap has the times of the row in front, but after a repair it stands for objects that may be
   // much younger. So the start in `__meta` passes a gap only together with a segment behind it.
   for (; plan.drop > 1 && plan.drop <= summary_.end - summary_.first; --plan.drop)
-    if (const auto last = row_at(summary_.first + plan.drop - 1); !last || !last->row.is_gap())
+    if (const auto last = row_at(summary_.first + plan.drop - 1); !last || !last->metadata.is_gap())
       break;
   return plan;
 }
@@ -489,11 +515,11 @@ void remote_part::lose_list(const log_place& border) noexcept {
 }
 
 bool remote_part::has_job(batch_number start) const noexcept {
-  return in_doubt_ || (!summary_.empty() && start >= summary_.front.row.facts.end_number());
+  return in_doubt_ || (!summary_.empty() && start >= summary_.front.metadata.facts.end_number());
 }
 
 // A job that drops all rows reads none, so a corrupted row does not hold retention up for ever.
-remote_job remote_part::make_job(batch_number start) const {
+remote::manifest_job remote_part::make_job(batch_number start) const {
   return {.directory = policy_.directory,
           .log = policy_.log,
           .first = start >= border_.number ? summary_.end : summary_.first,
@@ -501,7 +527,7 @@ remote_job remote_part::make_job(batch_number start) const {
           .start = start};
 }
 
-void remote_part::finish(remote_job& job) {
+void remote_part::finish(remote::manifest_job& job) {
   in_doubt_ = !job.next && (in_doubt_ || job.in_doubt);
   if (job.next && !job.added.empty())
     grown_ns_ = elapsed_ns(*environment_.clock);
@@ -513,12 +539,12 @@ void remote_part::finish(remote_job& job) {
     note_corrupted_list();
 }
 
-void remote_part::adopt(list_summary next) {
+void remote_part::adopt(remote::manifest_summary next) {
   if (summary_.empty() || next.first < summary_.first) // A new list may use the same ordinals.
     row_source_ = 0;
   summary_ = std::move(next);
-  start_ = begin_place(summary_.front.row.facts);
-  border_ = end_place(summary_.back.row.facts);
+  start_ = begin_place(summary_.front.metadata.facts);
+  border_ = end_place(summary_.back.metadata.facts);
   recent_ = summary_.front;
   all_times_.reset();
 }

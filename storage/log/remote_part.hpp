@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "storage/log/front_part.hpp"
-#include "storage/remote/piece_cache.hpp"
-#include "storage/remote/remote_job.hpp"
+#include "storage/remote/chunk_cache.hpp"
+#include "storage/remote/manifest_job.hpp"
 #include "storage/segments/segment_list.hpp"
 
 namespace lance::storage {
@@ -26,29 +26,35 @@ class remote_part final : public front_part {
 
   /// The arguments in front of `summary` outlive the part.
   remote_part(const log_environment& environment, const log_policy& policy, damage_list& damage,
-              segment_list& segments, list_summary summary);
+              segment_list& segments, remote::manifest_summary summary);
 
   // -- for readers -----------------------------------------------------------------------------
   /// Returns the wish of the last call that has failed with not_here.
-  [[nodiscard]] const piece_wish& missing() const noexcept { return missing_; }
+  [[nodiscard]] const remote::chunk_request& missing() const noexcept { return missing_; }
   /// Opens and pins the piece of a batch that a lookup has just found below the border. A read
   /// takes it as read_operation::piece.
-  [[nodiscard]] result<std::shared_ptr<pinned_piece>> open_piece(const located_batch& batch);
+  [[nodiscard]] result<std::shared_ptr<remote::pinned_chunk>>
+  open_piece(const located_batch& batch);
   /// The owner calls this after each read of a piece, with the offsets that were read. Returns the
   /// pieces to load if the read continues an earlier one.
-  [[nodiscard]] std::vector<piece_wish> wishes_ahead(byte_offset begin, byte_offset end);
+  [[nodiscard]] std::vector<remote::chunk_request> wishes_ahead(byte_offset begin, byte_offset end);
   /// A consumer will read at this offset, although its present reply has no room. A cached piece
   /// is then kept for it.
   void expect(byte_offset offset);
   /// A committed DeleteRecords has deleted the records below `first`. Lookups pass over their
   /// batches from now on, because the offset at which they end is not known without a load.
   void hide_before(record_number first) noexcept { hidden_ = first; }
+  /// Does find_newest_records() as if the records before `first` were hidden too.
+  [[nodiscard]] result<batch_pair> find_newest_from(record_number first, batch_number from,
+                                                    batch_number end, const moment& now);
 
   // Each function returns the row with this place, which may be a gap, and needs no load.
-  [[nodiscard]] result<remote_row> row_with(batch_number number);
-  [[nodiscard]] result<remote_row> row_with(byte_offset offset);
-  [[nodiscard]] result<remote_row> row_with(record_number record);
-  [[nodiscard]] const remote_row& last_row() const noexcept { return summary_.back.row; }
+  [[nodiscard]] result<remote::segment_metadata> row_with(batch_number number);
+  [[nodiscard]] result<remote::segment_metadata> row_with(byte_offset offset);
+  [[nodiscard]] result<remote::segment_metadata> row_with(record_number record);
+  [[nodiscard]] const remote::segment_metadata& last_row() const noexcept {
+    return summary_.back.metadata;
+  }
   /// Returns the size of the segments, without their trailers.
   [[nodiscard]] std::uint64_t bytes() const noexcept {
     return summary_.back.bytes_end - summary_.front.bytes_begin();
@@ -94,31 +100,33 @@ class remote_part final : public front_part {
   [[nodiscard]] result<bool> is_aborted(batch_number number);
   [[nodiscard]] bool has_job(batch_number start) const noexcept;
   /// Returns the job that drops the rows below `start`.
-  [[nodiscard]] remote_job make_job(batch_number start) const;
-  void finish(remote_job& job);
+  [[nodiscard]] remote::manifest_job make_job(batch_number start) const;
+  void finish(remote::manifest_job& job);
 
  private:
-  using trailer_pointer = std::shared_ptr<const segment_trailer>;
-  using wished_place = decltype(piece_wish::place);
+  using trailer_pointer = std::shared_ptr<const remote::segment_trailer>;
+  using wished_place = decltype(remote::chunk_request::place);
 
-  void adopt(list_summary next);
-  result<listed_row> load_row(std::uint64_t ordinal);
-  result<remote_list> open_list();
+  void adopt(remote::manifest_summary next);
+  result<remote::manifest_entry> load_row(std::uint64_t ordinal);
+  result<remote::manifest> open_list();
   template <class Work>
   auto with_list(Work work);
   template <class Place>
-  result<listed_row> find_row(Place wanted, Place log_place::*member);
-  result<listed_row> row_at(std::uint64_t ordinal);
-  result<listed_row> first_visible_row();
-  result<trailer_pointer> trailer_of(const remote_row& row, wished_place place = {});
-  result<std::shared_ptr<pinned_piece>> pin(const segment_trailer& trailer, std::size_t piece);
+  result<remote::manifest_entry> find_row(Place wanted, Place log_place::*member);
+  result<remote::manifest_entry> row_at(std::uint64_t ordinal);
+  result<remote::manifest_entry> first_visible_row();
+  result<trailer_pointer> trailer_of(const remote::segment_metadata& row, wished_place place = {});
+  result<std::shared_ptr<remote::pinned_chunk>> pin(const remote::segment_trailer& trailer,
+                                                    std::size_t piece);
   template <class Place>
   result<located_batch> find_below_border(Place wanted, Place log_place::*member);
-  result<located_batch> visible_batch(pinned_piece& in, std::optional<std::size_t> at);
+  result<located_batch> visible_batch(remote::pinned_chunk& in, std::optional<std::size_t> at);
   result<greatest_times> all_times();
   result<greatest_times> visible_times();
-  result<located_batch> first_batch_with(const remote_list::times_test& holds, const moment& now);
-  result<located_batch> end_of_last_piece_with(const remote_list::times_test& holds);
+  result<located_batch> first_batch_with(const remote::manifest::times_test& holds,
+                                         const moment& now);
+  result<located_batch> end_of_last_piece_with(const remote::manifest::times_test& holds);
   [[nodiscard]] bool hides(record_number first, record_number end) const noexcept {
     return first < hidden_ && end <= hidden_;
   }
@@ -131,14 +139,14 @@ class remote_part final : public front_part {
   const log_policy& policy_;
   damage_list& damage_;
   segment_list& segments_;
-  list_summary summary_;
+  remote::manifest_summary summary_;
   log_place start_;
   log_place border_;
-  listed_row recent_; // Most lookups want the row of the previous one.
-  std::weak_ptr<const segment_trailer> recent_trailer_;
+  remote::manifest_entry recent_; // Most lookups want the row of the previous one.
+  std::weak_ptr<const remote::segment_trailer> recent_trailer_;
   std::optional<greatest_times> all_times_; // The first lookup by time reads these times.
   std::array<byte_offset, 4> trails_;       // The last reads have ended here.
-  piece_wish missing_;
+  remote::chunk_request missing_;
   record_number hidden_;
   std::uint64_t grown_ns_;       // All rows were known at this elapsed time.
   std::uint64_t row_source_ = 0; // Each cached row is a page of this source.

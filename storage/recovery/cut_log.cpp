@@ -116,7 +116,7 @@ result<> cutting::keep_numbers() {
   log_start numbers{wish_.log, wish_.end, facts.first_offset, facts.first_record, wish_.base_term,
                     {},        0};
   numbers.compacted = has_compacted_list(disk_, directory_);
-  numbers.remote = disk_.exists(remote_list_path(directory_));
+  numbers.remote = disk_.exists(remote::manifest_path(directory_));
   return write_log_start(disk_, directory_, numbers);
 }
 

@@ -11,15 +11,15 @@ namespace lance::storage {
 
 namespace {
 
-result<list_summary> read_list_summary(const opening_log& log) {
-  return remote_list::open(log.disk, log.policy.directory, log.policy.log)
-      .and_then([](remote_list list) { return list.summary(); });
+result<remote::manifest_summary> read_list_summary(const opening_log& log) {
+  return remote::manifest::open(log.disk, log.policy.directory, log.policy.log)
+      .and_then([](remote::manifest list) { return list.summary(); });
 }
 
 // A truncation to the border makes an offloaded segment active again, which would then grow across
 // the border. Only a Raft group that has lost committed batches truncates so far.
-bool segments_continue(const opening_log& log, const list_summary& summary) {
-  const auto& last = summary.back.row.facts;
+bool segments_continue(const opening_log& log, const remote::manifest_summary& summary) {
+  const auto& last = summary.back.metadata.facts;
   const auto continues = [&](const auto& each) {
     return begin_place(each->facts()) == end_place(last) ||
            (each->facts() == last && each->growing() == nullptr);
@@ -30,14 +30,13 @@ bool segments_continue(const opening_log& log, const list_summary& summary) {
 
 // The files of a copy are from different moments, so its list may be older or newer than its
 // segments. The log then has a gap, or forgets the rows that its segments do not reach.
-result<list_summary> fit_list_to_copy(const opening_log& log) {
+result<remote::manifest_summary> fit_list_to_copy(const opening_log& log) {
   const auto& directory = log.policy.directory;
   const auto plan = plan_remote_repair(log.disk, directory);
   if (!plan)
     return tl::unexpected(plan.error());
-  return write_remote_list(log.disk, directory, plan->log, plan->rows, plan->border).and_then([&] {
-    return read_list_summary(log);
-  });
+  return remote::write_manifest(log.disk, directory, plan->log, plan->entries, plan->border)
+      .and_then([&] { return read_list_summary(log); });
 }
 
 // The flag goes first, because a log that has the flag without the list is damaged.
@@ -47,31 +46,31 @@ result<> remove_empty_list(const opening_log& log, std::optional<log_start> star
   if (start && std::exchange(start->remote, false))
     done = write_log_start(log.disk, directory, *start);
   if (done)
-    done = log.disk.remove(remote_list_path(directory));
-  return done ? log.disk.sync_directory(remote_directory(directory)) : done;
+    done = log.disk.remove(remote::manifest_path(directory));
+  return done ? log.disk.sync_directory(remote::manifest_directory(directory)) : done;
 }
 
 // The previous process may have ended between the write of the list's head and its sync. So the
 // list is made durable here, before the owner removes any segment because of it.
-bool settle_list(const opening_log& log, const list_summary& summary,
+bool settle_list(const opening_log& log, const remote::manifest_summary& summary,
                  const std::optional<log_start>& start) {
-  if (!summary.empty() && log.start_of_segments() == end_place(summary.back.row.facts))
+  if (!summary.empty() && log.start_of_segments() == end_place(summary.back.metadata.facts))
     return true;
   if (summary.empty() && !log.fenced() && remove_empty_list(log, start))
     return true;
-  auto list = remote_list::open(log.disk, log.policy.directory, log.policy.log, false);
+  auto list = remote::manifest::open(log.disk, log.policy.directory, log.policy.log, false);
   return list ? list->commit().has_value()
-              : !log.disk.exists(remote_list_path(log.policy.directory));
+              : !log.disk.exists(remote::manifest_path(log.policy.directory));
 }
 
 } // namespace
 
 void report_damaged_remote_part(const log_policy& policy, std::string_view reason) {
-  const auto folder = runtime::shell_word(remote_directory(policy.directory));
+  const auto folder = runtime::shell_word(remote::manifest_directory(policy.directory));
   runtime::log(runtime::log_level::error, "remote_part_damaged",
                {{"log", policy.log.value},
                 {"reason", reason},
-                {"path", remote_list_path(policy.directory)},
+                {"path", remote::manifest_path(policy.directory)},
                 {"remedy", policy.replicated
                                ? "none; this replica is rebuilt from the others"
                                : "stop the server, and put the list back; or accept the loss of "
@@ -81,7 +80,7 @@ void report_damaged_remote_part(const log_policy& policy, std::string_view reaso
 
 result<> recover_remote_part(opening_log& log) {
   const auto& directory = log.policy.directory;
-  const bool has_directory = log.disk.exists(remote_directory(directory));
+  const bool has_directory = log.disk.exists(remote::manifest_directory(directory));
   const auto noted = read_log_start(log.disk, directory, log.policy.log);
   if (!noted && noted.error().code == errc::io_failed &&
       (has_directory || no_descriptor(noted.error())))
@@ -90,11 +89,13 @@ result<> recover_remote_part(opening_log& log) {
   // A new start that a fence has held up still needs its copied list.
   if (has_directory && !log.made.damaged && !log.fenced() &&
       !log.disk.exists(log.path(layout::next_replica_name)))
-    for (const auto name : {new_remote_list_name, copied_remote_list_name, next_remote_list_name})
-      if (const auto path = remote_list_path(directory, name); log.disk.exists(path))
+    for (const auto name :
+         {remote::new_manifest_name, remote::copied_manifest_name, remote::next_manifest_name})
+      if (const auto path = remote::manifest_path(directory, name); log.disk.exists(path))
         if (const auto gone = log.disk.remove(path); !gone)
           return gone;
-  if (!(start && start->remote) && !(has_directory && log.disk.exists(remote_list_path(directory))))
+  if (!(start && start->remote) &&
+      !(has_directory && log.disk.exists(remote::manifest_path(directory))))
     return {};
 
   auto summary = read_list_summary(log);
@@ -119,16 +120,16 @@ result<> recover_remote_part(opening_log& log) {
 }
 
 result<> install_remote_part(disk& files, const std::string& directory, const log_start& start) {
-  if (!files.exists(remote_directory(directory)))
+  if (!files.exists(remote::manifest_directory(directory)))
     return {};
-  const auto list = remote_list_path(directory);
-  const auto next = remote_list_path(directory, next_remote_list_name);
+  const auto list = remote::manifest_path(directory);
+  const auto next = remote::manifest_path(directory, remote::next_manifest_name);
   result<> done;
   if (start.remote && files.exists(next))
     done = files.rename(next, list);
   else if (!start.remote && files.exists(list))
     done = files.remove(list);
-  return done ? files.sync_directory(remote_directory(directory)) : done;
+  return done ? files.sync_directory(remote::manifest_directory(directory)) : done;
 }
 
 } // namespace lance::storage

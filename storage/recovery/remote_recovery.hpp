@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "storage/format/log_start.hpp"
-#include "storage/remote/remote_list.hpp"
+#include "storage/remote/manifest.hpp"
 #include "storage/segments/log_policy.hpp"
 
 namespace lance::storage {
@@ -15,7 +15,7 @@ namespace lance::storage {
 struct opening_log;
 
 struct opened_remote_part {
-  list_summary summary{};
+  remote::manifest_summary summary{};
   /// The list is missing or corrupted, and the segments begin here.
   std::optional<log_place> lost_before{};
   bool in_doubt = false; ///< The list could not be made durable.

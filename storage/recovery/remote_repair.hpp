@@ -1,4 +1,4 @@
-// The repair makes the remote list of a log that is not open fit its segments, so that the log
+// The repair makes the manifest of a log that is not open fit its segments, so that the log
 // takes writes again. It keeps the intact rows, and makes gaps of the others. Their objects stay in
 // the bucket until the log's start passes them, but readers pass over them. A restore from the
 // bucket has those rows again, and the repair can take them from there.
@@ -9,16 +9,16 @@
 #include <string>
 #include <vector>
 
-#include "storage/remote/remote_list.hpp"
+#include "storage/remote/manifest.hpp"
 
 namespace lance::storage {
 
-/// The caller passes the last three members to write_remote_list().
+/// The caller passes the last three members to write_manifest().
 struct remote_repair {
   std::string problem{};       ///< The text is empty if the log needs no repair.
   std::vector<log_gap> lost{}; ///< The repaired list has these gaps. Earlier rows may be lost too.
   log_id log{};
-  std::vector<remote_row> rows{};
+  std::vector<remote::segment_metadata> entries{};
   log_place border{};
 };
 

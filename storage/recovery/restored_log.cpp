@@ -6,7 +6,7 @@
 #include "storage/format/log_start.hpp"
 #include "storage/recovery/compacted_recovery.hpp"
 #include "storage/recovery/producer_recovery.hpp"
-#include "storage/remote/remote_list.hpp"
+#include "storage/remote/manifest.hpp"
 #include "storage/segments/segment_files.hpp"
 
 namespace lance::storage {
@@ -35,7 +35,7 @@ result<> write_restored_log(disk& files, const std::string& directory, const res
   if (!names->segments.empty())
     return fail(errc::invalid_request);
   const auto border = what.border();
-  const auto last = what.rows.empty() ? segment_facts{} : what.rows.back().facts;
+  const auto last = what.entries.empty() ? segment_facts{} : what.entries.back().facts;
   const log_start start{.log = what.log,
                         .next_number = border.number,
                         .next_offset = border.offset,
@@ -48,7 +48,7 @@ result<> write_restored_log(disk& files, const std::string& directory, const res
   if (done)
     done = install_compacted_part(files, directory, start);
   if (done)
-    done = write_remote_list(files, directory, what.log, what.rows, border);
+    done = remote::write_manifest(files, directory, what.log, what.entries, border);
   if (done)
     done = begin_producers(files, directory, restored_producers(what));
   return done ? write_log_start(files, directory, start) : done;

@@ -9,24 +9,24 @@
 #include <string>
 #include <vector>
 
-#include "storage/remote/remote_row.hpp"
+#include "storage/remote/segment_metadata.hpp"
 
 namespace lance::storage {
 
 struct restored_log {
   log_id log{};
-  /// The rows ascend. They may leave at most remote_gaps_max gaps, which readers pass over.
-  std::vector<remote_row> rows{};
+  /// The rows ascend. They may leave at most gaps_max gaps, which readers pass over.
+  std::vector<remote::segment_metadata> entries{};
   /// The log continues here, and not right behind its last row. A log without rows needs this.
   std::optional<log_place> end{};
   record_number first_kept{}; ///< A DeleteRecords has deleted the records below.
   term least_term{};          ///< The log continues in this term, if the rows have no later one.
 
   [[nodiscard]] log_place border() const noexcept {
-    return end ? *end : rows.empty() ? log_place{} : end_place(rows.back().facts);
+    return end ? *end : entries.empty() ? log_place{} : end_place(entries.back().facts);
   }
   [[nodiscard]] term last_term() const noexcept {
-    return std::max(least_term, rows.empty() ? term{} : rows.back().last_term);
+    return std::max(least_term, entries.empty() ? term{} : entries.back().last_term);
   }
 };
 

@@ -7,19 +7,17 @@
 #include "runtime/plant.hpp"
 #include "storage/format/layout.hpp"
 
-namespace lance::storage {
+namespace lance::storage::remote {
 
 segment_object::segment_object(disk& files, object_source source)
     : disk_(files), source_(std::move(source)),
       path_(layout::join(source_.directory, layout::closed_name(facts().id, facts().last_ns))),
       aborted_(files, source_.directory, source_.log, source_.segments),
-      trailer_{source_.log,
-               source_.history,
-               {.piece_bytes = source_.piece_bytes},
-               source_.previous_crc} {}
+      trailer_{
+          source_.log, source_.epoch, {.chunk_bytes = source_.chunk_bytes}, source_.previous_crc} {}
 
-// A file loses its name before it is recycled or truncated. So bytes are the segment's if the file
-// still has its name after they were read.
+// A segment file is renamed or unlinked before it is recycled or truncated. A read was therefore
+// valid if the file still has its name afterwards.
 bool segment_object::has_file() const {
   return disk_.exists(path_) && (data_ == nullptr || data_->is_at(path_));
 }
@@ -32,8 +30,8 @@ result<> segment_object::step(const std::function<void(byte_view)>& consume, std
   if (!scanned || !scanner_->at_end())
     return scanned;
   scanner_.reset();
-  end_piece();
-  if (trailer_.row.facts != facts())
+  end_chunk();
+  if (trailer_.metadata.facts != facts())
     return fail(errc::corrupt);
   encoded_ = encode(trailer_);
   consume(encoded_);
@@ -49,7 +47,7 @@ result<> segment_object::scan(const std::function<void(byte_view)>& consume, std
   }
   if (const auto got = scanner_->read(bytes); !got)
     return tl::unexpected(got.error());
-  byte_view verified; // The scanner has the batches of one read end to end, with their headers.
+  byte_view verified; // The batches of one read are contiguous, including their headers.
   while (true) {
     const auto batch = scanner_->next();
     if (!batch)
@@ -79,23 +77,23 @@ result<> segment_object::add(const batch_header& header) {
       return fail(lost ? errc::corrupt : errc::outcome_unknown);
     trailer_.has_lost = true;
   }
-  const auto position = trailer_.row.facts.file_bytes;
-  if (position / source_.piece_bytes > (position - piece_.facts.file_bytes) / source_.piece_bytes)
-    end_piece();
+  const auto position = trailer_.metadata.facts.file_bytes;
+  if (position / source_.chunk_bytes > (position - chunk_.facts.file_bytes) / source_.chunk_bytes)
+    end_chunk();
   const auto entry = entry_of({header, facts().id, position});
-  piece_.add(header.number, entry);
-  trailer_.row.add(header.number, entry);
+  chunk_.add(header.number, entry);
+  trailer_.metadata.add(header.number, entry);
   trailer_.set_outcome(header.number, *outcome);
   return {};
 }
 
-void segment_object::end_piece() {
-  auto& pieces = trailer_.pieces;
-  const auto ended = std::exchange(piece_, {});
-  pieces.push_back(
+void segment_object::end_chunk() {
+  auto& chunks = trailer_.chunks;
+  const auto ended = std::exchange(chunk_, {});
+  chunks.push_back(
       {ended.facts,
-       static_cast<std::uint32_t>(trailer_.row.facts.file_bytes - ended.facts.file_bytes),
-       pieces.empty() ? chain_seed(source_.log, facts().id.first) : pieces.back().last_crc,
+       static_cast<std::uint32_t>(trailer_.metadata.facts.file_bytes - ended.facts.file_bytes),
+       chunks.empty() ? chain_seed(source_.log, facts().id.first) : chunks.back().last_crc,
        ended.last_crc, ended.times});
 }
 
@@ -126,4 +124,4 @@ result<> segment_object::read_file(std::uint64_t position, byte_span into) {
   return *got == into.size() ? result<>{} : fail(errc::corrupt);
 }
 
-} // namespace lance::storage
+} // namespace lance::storage::remote

@@ -21,6 +21,10 @@
 #include "wire/compaction_settings.hpp"
 #include "wire/remote_settings.hpp"
 
+namespace lance::storage::remote {
+class chunk_cache;
+}
+
 namespace lance::storage {
 
 class background_loads;
@@ -28,7 +32,6 @@ class log;
 class log_extents;
 class direct_load;
 class path_checks;
-class piece_cache;
 class write_ahead_log;
 
 /// Told when a log has progress to take. Called on the storage actor's thread, from within a call
@@ -69,7 +72,7 @@ struct log_environment {
   /// The logs of a shard report their commit groups here. Without it the load counts as low.
   direct_load* load = nullptr;
   /// The node's cache has the loaded pieces of remote parts. Without it they are never here.
-  piece_cache* pieces = nullptr;
+  remote::chunk_cache* pieces = nullptr;
   /// A started log gets here what its lookups need from the disk. Without it they block.
   background_loads* loads = nullptr;
   /// Checks that written files are still at their paths. Without it the writers block for that.
@@ -121,7 +124,7 @@ struct log_policy {
 /// Returns what the disk keeps of a log. The policy has no limits unless the log frees disk.
 [[nodiscard]] inline retention_policy
 local_retention(const wire::remote_settings& remote) noexcept {
-  return {remote.local_age_ns, remote.local_bytes};
+  return {remote.local_age_ns, remote.local_bytes, remote.keeps_local_bytes};
 }
 
 /// Returns the position behind which the log goes on in a new segment as soon as one is ready.

@@ -19,6 +19,16 @@ std::uint64_t age_or_seen(const moment& then, std::uint64_t seen_ns, const momen
   return age_ns(then, now).value_or(now.elapsed_ns - std::min(seen_ns, now.elapsed_ns));
 }
 
+bool expires_by_size(const retention_policy& policy, const segment_facts& segment,
+                     suffix_size whole, suffix_size later) noexcept {
+  if (policy.max_bytes == 0)
+    return false;
+  if (!policy.keeps_size)
+    return segment.file_bytes + later.file_bytes > policy.max_bytes;
+  return later.record_bytes() >= policy.max_bytes &&
+         whole.record_bytes() - policy.max_bytes >= policy.step_bytes;
+}
+
 retention_plan plan_retention(std::span<const aging_segment> segments, std::size_t closed,
                               bool last_is_active, const retention_policy& policy,
                               batch_number committed_end, const moment& now) noexcept {
@@ -34,21 +44,26 @@ retention_plan plan_retention(std::span<const aging_segment> segments, std::size
       return own;
     return std::max(own, age_ns(segments[at + 1].facts.first_moment(), now).value_or(0));
   };
-  const auto too_large = [&](std::uint64_t bytes) {
-    return policy.max_bytes != 0 && bytes > policy.max_bytes;
+  const auto offset_bytes = [](const segment_facts& facts) {
+    return facts.end_offset.value - facts.first_offset.value;
   };
-  std::uint64_t bytes = 0;
-  for (const auto& each : segments)
-    bytes += each.facts.file_bytes;
+  suffix_size whole;
+  for (const auto& each : segments) {
+    whole.file_bytes += each.facts.file_bytes;
+    whole.offset_bytes += offset_bytes(each.facts);
+  }
+  auto later = whole;
 
   retention_plan plan;
   if (planted(plant::durable_end_passed))
     closed = segments.size();
   for (; plan.drop < closed; ++plan.drop) {
     const auto& facts = segments[plan.drop].facts;
-    if (facts.end_number() > committed_end || (!too_old(age_of(plan.drop)) && !too_large(bytes)))
+    later.file_bytes -= facts.file_bytes;
+    later.offset_bytes -= offset_bytes(facts);
+    if (facts.end_number() > committed_end ||
+        (!too_old(age_of(plan.drop)) && !expires_by_size(policy, facts, whole, later)))
       break;
-    bytes -= facts.file_bytes;
   }
   // Control batches alone hold no records: a new segment would begin with another one.
   const auto holds_records = [](const segment_facts& facts) {
@@ -59,7 +74,7 @@ retention_plan plan_retention(std::span<const aging_segment> segments, std::size
     // oldest batches for as long as a segment takes to fill.
     const auto& [active, seen] = segments.back();
     plan.end_active = too_old(age_or_seen(active.first_moment(), seen.first_ns, now)) ||
-                      too_large(active.file_bytes);
+                      expires_by_size(policy, active, whole, {});
   }
   return plan;
 }

@@ -7,6 +7,8 @@
 // the size; oldest first, whole segments only, never past the committed end. The active one cannot
 // go as it is: it is ended when it alone breaks the policy, so that it is closed and can go at the
 // next look, whether or not anybody appends.
+//
+// With `keeps_size`, a segment is deleted by size only if the later ones have at least that size.
 #pragma once
 
 #include <algorithm>
@@ -15,23 +17,10 @@
 #include <span>
 
 #include "storage/disk/options.hpp"
+#include "storage/segments/retention_policy.hpp"
 #include "storage/segments/segment.hpp"
 
 namespace lance::storage {
-
-/// 0: no limit.
-struct retention_policy {
-  std::uint64_t max_age_ns = 0;
-  std::uint64_t max_bytes = 0;
-
-  [[nodiscard]] bool limited() const noexcept { return max_age_ns != 0 || max_bytes != 0; }
-  friend bool operator==(const retention_policy&, const retention_policy&) = default;
-};
-
-/// From the words of clients and configuration. An age beyond what 64 bits of nanoseconds hold is
-/// none.
-[[nodiscard]] retention_policy retention_of(std::uint64_t max_age_s,
-                                            std::uint64_t max_bytes) noexcept;
 
 /// Segments of a log with a limit of size are kept to a quarter of it, so that keeping the limit
 /// takes a quarter away and not all; but not below this, because each begins with an allocation.
@@ -42,8 +31,27 @@ inline constexpr std::uint64_t min_roll_bytes = 4 * MiB;
                                                  const options& chosen) noexcept {
   if (policy.max_bytes == 0)
     return chosen.segment_bytes;
-  return std::min(std::max(policy.max_bytes / 4, min_roll_bytes), chosen.segment_bytes);
+  const auto position =
+      std::min(std::max(policy.max_bytes / 4, min_roll_bytes), chosen.segment_bytes);
+  return policy.step_bytes == 0 ? position : std::min(position, policy.step_bytes);
 }
+
+/// The size of a log from one of its segments to its end.
+struct suffix_size {
+  std::uint64_t file_bytes = 0;
+  std::uint64_t offset_bytes = 0; ///< Distance between the stream offsets of both ends.
+
+  /// Returns the size as Kafka counts it. Files also have LANCE's batch headers, and offsets also
+  /// count the batches that compaction has removed.
+  [[nodiscard]] std::uint64_t record_bytes() const noexcept {
+    return std::min(file_bytes, offset_bytes);
+  }
+};
+
+/// Returns whether the size limit deletes `segment`. `whole` is the size of the log, and `later`
+/// that of all segments after this one.
+[[nodiscard]] bool expires_by_size(const retention_policy& policy, const segment_facts& segment,
+                                   suffix_size whole, suffix_size later) noexcept;
 
 /// A segment and what retention has seen of it.
 struct aging_segment {

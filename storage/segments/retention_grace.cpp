@@ -18,7 +18,9 @@ std::uint64_t longer_of(std::uint64_t a, std::uint64_t b) noexcept {
 } // namespace
 
 bool shortens(const retention_policy& before, const retention_policy& after) noexcept {
-  return is_shorter(after.max_age_ns, before.max_age_ns) ||
+  const bool has_stricter_rule = after.max_bytes != 0 && before.keeps_size &&
+                                 (!after.keeps_size || after.step_bytes < before.step_bytes);
+  return has_stricter_rule || is_shorter(after.max_age_ns, before.max_age_ns) ||
          is_shorter(after.max_bytes, before.max_bytes);
 }
 
@@ -34,7 +36,9 @@ retention_policy retention_grace::in_force(std::uint64_t now_ns) const noexcept 
   if (now_ns >= until_ns_)
     return wanted_;
   return {longer_of(kept_by_.max_age_ns, wanted_.max_age_ns),
-          longer_of(kept_by_.max_bytes, wanted_.max_bytes)};
+          longer_of(kept_by_.max_bytes, wanted_.max_bytes),
+          kept_by_.keeps_size || wanted_.keeps_size,
+          std::max(kept_by_.step_bytes, wanted_.step_bytes)};
 }
 
 } // namespace lance::storage

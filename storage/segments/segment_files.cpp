@@ -48,6 +48,13 @@ result<> make_log_directory(disk& door, const std::string& directory) {
   const auto segments = layout::parent(topic);
   if (!door.exists(layout::parent(segments)))
     return fail(errc::io_failed, ENOENT);
+  if (!door.exists(topic)) { // The maker of `segments` may have failed, or may still be syncing.
+    auto made = door.make_directories(segments);
+    if (made)
+      made = door.sync_directory(layout::parent(segments));
+    if (!made)
+      return made;
+  }
   const bool known = door.exists(directory);
   auto done = door.make_directories(directory);
   if (done && known) // else its maker has just done that

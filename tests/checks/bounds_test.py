@@ -90,7 +90,7 @@ class BoundsOfFigures(unittest.TestCase):
         self.assertEqual(counters.counts_of(DUMP), (100, 4))
 
     def test_completions_count_neither_in_the_lane_nor_in_an_actor(self):
-        completions = "cfn=(7) lance::runtime::blocking_thread::deliver()\ncalls=1 0\n0 30\n"
+        completions = "cfn=(7) lance::runtime::polled_runner::deliver()\ncalls=1 0\n0 30\n"
         self.assertEqual(counters.counts_of(DUMP + completions), (100, 4))
         self.assertEqual(counters.counts_of(f"{DUMP}fn=(8) poll()\n{completions}"), (70, 4))
 

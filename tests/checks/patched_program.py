@@ -58,7 +58,8 @@ def compile_commands(plants: Sequence[Plant], build: Path, scratch: Path) -> dic
     commands, missing = {}, set(copies)
     for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         unit = Path(entry["file"])
-        if unit.parent.parts[-2:] != ("lance_actors.dir", "Unity"):
+        if unit.parent.parts[-2:] not in (("lance_actors.dir", "Unity"),
+                                          ("lance_shard.dir", "Unity")):
             continue
         text = unit.read_text(encoding="utf-8")
         if not (included := [name for name in copies if name in text]):

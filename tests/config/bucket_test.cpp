@@ -22,6 +22,7 @@ TEST_CASE("[remote] refuses what cannot work, and quotes no address") {
   const std::string server = bucket + "endpoint = 'https://s3.test'\n";
   const std::string keys = "credentials = 'environment'\n";
   const std::string identity = server + "credentials = 'web_identity'\ntoken_file = '/t'\n";
+  const std::string kms = server + keys + "server_side_encryption = 'aws:kms'\n";
   const std::vector<std::pair<std::string, std::string>> cases{
       {"url = 'file:///srv/b'\ncopy_all = true", ""},
       {server + "credentials_file = '/c'\nprofile = 'p'\npath_style = false", ""},
@@ -37,6 +38,12 @@ TEST_CASE("[remote] refuses what cannot work, and quotes no address") {
       {bucket + keys + "endpoint = 'https://s3.test/b'", "must have no path"},
       {bucket + keys + "endpoint = 'https://[::1]:9000'\npath_style = false", "needs a DNS name"},
       {server + keys + "region = 'a b'", "remote.region must be"},
+      {server + keys + "server_side_encryption = 'AES256'", ""},
+      {kms + "kms_key_id = 'arn:aws:kms:eu-west-1:1:key/a-b'", ""},
+      {kms + R"(kms_key_id = "a\r\nb: c")", "remote.kms_key_id"},
+      {server + keys + "server_side_encryption = 'aes'", "must be AES256, aws:kms or empty"},
+      {server + keys + "kms_key_id = 'k'", "needs remote.server_side_encryption"},
+      {"url = 'file:///b'\nserver_side_encryption = 'AES256'", "no effect with a folder"},
       {server, "needs remote.credentials_file"},
       {server + keys + "role_arn = 'r'", "remote.role_arn has no effect"},
       {identity, "needs remote.sts_endpoint"},

@@ -27,7 +27,7 @@ struct tables {
   cluster::security callers;
   cluster::tees tees;
   cluster::mirrors mirrors;
-  cluster::bucket_table bucket;
+  cluster::remote::bucket_table bucket;
   cluster::consumer_offsets offsets{8, 8}; // few, so that the bound is met
 };
 
@@ -62,10 +62,10 @@ bool apply(tables& to, byte_view entry, bool thorough) {
   only_of(entry_family::consumer_offsets, offset_entry.has_value());
   only_of(entry_family::tees, tee_entry.has_value());
   only_of(entry_family::mirrors, mirror_entry.has_value());
-  const auto bucket_entry = cluster::decode_bucket_entry(entry);
+  const auto bucket_entry = cluster::remote::decode_bucket_entry(entry);
   only_of(entry_family::bucket, bucket_entry.has_value());
   if (bucket_entry) {
-    LANCE_CHECK(same(cluster::encode(*bucket_entry), entry), entry.size());
+    LANCE_CHECK(same(encode(*bucket_entry), entry), entry.size());
     return to.bucket.apply(*bucket_entry, to.topics, to.places).has_value();
   }
   if (const auto* gone = topic_entry ? std::get_if<cluster::topic_deleted>(&*topic_entry) : nullptr)
@@ -104,13 +104,14 @@ void apply_snapshot(const tables& of, tables& to) {
 
 // The content gets its checksum here, which would otherwise stop every mutation.
 void read_as_state(byte_view input) {
-  if (const auto key = cluster::parse_state_key(as_text(input)))
+  if (const auto key = cluster::remote::parse_state_key(as_text(input)))
     LANCE_CHECK(same(as_bytes(text_of(*key)), input), input.size());
-  if (const auto key = cluster::parse_compacted_key(as_text(input)))
+  if (const auto key = cluster::remote::parse_compacted_key(as_text(input)))
     LANCE_CHECK(same(as_bytes(text_of(*key)), input), input.size());
   auto bytes = copy_of(input);
   wire::append_bytes(bytes, wire::castagnoli(input));
-  if (const auto state = cluster::decode_state(bytes, {{}, cluster::meta_state_log, 1}))
+  if (const auto state =
+          cluster::remote::decode_state(bytes, {{}, cluster::remote::meta_state_log, 1}))
     LANCE_CHECK(same(encode(*state), bytes), bytes.size());
 }
 

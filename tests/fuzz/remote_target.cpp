@@ -1,6 +1,6 @@
 // The target has the formats of a remote part: an object with its trailer and pieces, the list, the
 // rows that a leader sends, and keys. The first byte chooses one.
-#include "storage/remote/remote_list.hpp"
+#include "storage/remote/manifest.hpp"
 #include "storage/remote/trailer.hpp"
 #include "tests/fuzz/memory_disk.hpp"
 #include "tests/fuzz/target.hpp"
@@ -24,35 +24,36 @@ std::size_t segment_bytes_of(byte_view object) {
 void check_object(byte_view input) {
   const auto bytes = copy_of(input.subspan(segment_bytes_of(input)));
   constexpr std::size_t row_position = 20;
-  const auto row = wire::from_fixed<storage::remote_row>(
+  const auto row = wire::from_fixed<storage::remote::segment_metadata>(
       byte_view{bytes}.subspan(std::min(row_position, bytes.size())));
-  const auto key = storage::key_of(fuzzed_log, row.value_or(storage::remote_row{}));
-  const auto trailer = storage::decode_trailer(bytes, key);
+  const auto key =
+      storage::remote::key_of(fuzzed_log, row.value_or(storage::remote::segment_metadata{}));
+  const auto trailer = storage::remote::decode_trailer(bytes, key);
   if (!trailer)
     return;
-  LANCE_CHECK(same(storage::encode(*trailer), bytes));
-  const auto range =
-      storage::trailer_range(key, storage::object_bytes(*row), trailer->row.piece_bytes);
+  LANCE_CHECK(same(storage::remote::encode(*trailer), bytes));
+  const auto range = storage::remote::trailer_range(key, storage::remote::object_bytes(*row),
+                                                    trailer->metadata.chunk_bytes);
   LANCE_CHECK(range && range->bytes == bytes.size());
   const auto segment = input.first(segment_bytes_of(input)).subspan(2);
-  for (std::size_t at = 0; at < trailer->pieces.size(); ++at) {
-    const auto& piece = trailer->pieces[at];
-    LANCE_CHECK(trailer->piece_with(piece.facts.id.first) == at, at);
-    if (piece.position + piece.facts.file_bytes > segment.size())
+  for (std::size_t at = 0; at < trailer->chunks.size(); ++at) {
+    const auto& chunk = trailer->chunks[at];
+    LANCE_CHECK(trailer->chunk_with(chunk.facts.id.first) == at, at);
+    if (chunk.position + chunk.facts.file_bytes > segment.size())
       return;
-    const auto index = storage::index_of_piece(
-        *trailer, at, copy_of(segment.subspan(piece.position, piece.facts.file_bytes)));
+    const auto index = storage::remote::index_of_chunk(
+        *trailer, at, copy_of(segment.subspan(chunk.position, chunk.facts.file_bytes)));
     LANCE_CHECK(!index || index->size() == storage::index_header_bytes +
-                                               piece.facts.batches * storage::index_entry_bytes);
+                                               chunk.facts.batches * storage::index_entry_bytes);
   }
 }
 
 void check_list(byte_view input) {
   memory_disk files;
-  files.files[storage::remote_list_path("log")] = copy_of(input);
-  const auto salvaged = storage::remote_list::salvage(files, "log", fuzzed_log);
+  files.files[storage::remote::manifest_path("log")] = copy_of(input);
+  const auto salvaged = storage::remote::manifest::salvage(files, "log", fuzzed_log);
   LANCE_CHECK(salvaged.has_value());
-  auto list = storage::remote_list::open(files, "log", fuzzed_log);
+  auto list = storage::remote::manifest::open(files, "log", fuzzed_log);
   LANCE_CHECK(list || !salvaged->complete);
   if (!list)
     return;
@@ -60,8 +61,8 @@ void check_list(byte_view input) {
   const auto timed = [](const storage::greatest_times& times) { return times.reach(1, {}); };
   const auto found = list->find_times(list->first(), timed);
   LANCE_CHECK(found || !salvaged->complete);
-  const auto sent = storage::read_sent_rows(files, "log", fuzzed_log, batch_number{},
-                                            batch_number{~std::uint64_t{0}}, 8 * KiB);
+  const auto sent = storage::remote::read_sent_entries(files, "log", fuzzed_log, batch_number{},
+                                                       batch_number{~std::uint64_t{0}}, 8 * KiB);
   LANCE_CHECK(sent || !salvaged->complete);
 }
 
@@ -95,10 +96,12 @@ void one_input(byte_view input) {
     check_object(rest);
   if (kind == 1)
     check_list(rest);
-  if (const auto rows = kind == 2 ? storage::decode_sent_rows(rest) : fail(errc::corrupt))
-    LANCE_CHECK(!rows->empty() && rows->front().facts.id.first < rows->back().facts.end_number());
-  if (const auto key = kind == 3 ? storage::parse_segment_key(as_text(rest)) : std::nullopt)
-    LANCE_CHECK(storage::log_of_folder(as_text(rest)) == key->log && key->first < key->end);
+  if (const auto entries =
+          kind == 2 ? storage::remote::decode_sent_entries(rest) : fail(errc::corrupt))
+    LANCE_CHECK(!entries->empty() &&
+                entries->front().facts.id.first < entries->back().facts.end_number());
+  if (const auto key = kind == 3 ? storage::remote::parse_segment_key(as_text(rest)) : std::nullopt)
+    LANCE_CHECK(storage::remote::log_of_folder(as_text(rest)) == key->log && key->first < key->end);
 }
 
 } // namespace lance::fuzz

@@ -41,6 +41,8 @@ remote:
   url: s3://lance/shop
   endpoint: https://s3.shop:9000
   webIdentity: {stsEndpoint: "https://sts.example.com", roleArn: "arn:aws:iam::123456789012:role/lance"}
+  serverSideEncryption: "aws:kms"
+  kmsKeyId: alias/lance
   cacheSize: 1.5Gi
   copyAll: true
 monitoring: {serviceMonitor: true, labels: {release: prometheus}}

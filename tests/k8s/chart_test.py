@@ -64,6 +64,7 @@ class Chart(harness.Test):
                 ("apply.prune={topics},apply.allowDeletion=true", "all topics"),
                 ("config.tls.require_client_cert=true", "Jobs"),
                 ("remote.url=s3://a", "remote.endpoint"), ("remote.copyAll=true", "remote.url"),
+                (f"{BUCKET},remote.credentialsSecret=a,remote.kmsKeyId=k", "serverSideEncryption"),
                 (BUCKET, "exactly one"), (f"{BUCKET},remote.endpoint=http://s3", "allowPlaintext"),
                 (f"{BUCKET},remote.credentialsSecret=a,remote.cacheSize=11G", "half of storage"),
                 ("console.ingress.enabled=true", "trustedProxies")):
@@ -206,6 +207,8 @@ class Chart(harness.Test):
                 self.assertIn({"ports": [{"port": port}]} | peers, egress)
             self.assertEqual((remote["path_style"], remote["cache_bytes"]),
                              (False, 1 << 30) if options is with_secrets else (True, 3 << 29))
+            self.assertEqual((remote.get("server_side_encryption"), remote.get("kms_key_id")),
+                             (None, None) if options is with_secrets else ("aws:kms", "alias/lance"))
 
     def test_the_certificate_has_every_name_that_clients_use(self):
         spec = one(chart(*ALL_VALUES), "Certificate")["spec"]

@@ -151,10 +151,12 @@ def drill(stage: Stage) -> None:
 
 
 def verify_positions(stage: Stage, site: Site) -> None:
-    """A restore sets an offset beyond the end of a log to that end."""
-    end = site.reader.end(INPUT)
+    """A restore sets an offset beyond the end of a log to that end, and all offsets of an empty log."""
+    end, is_empty = site.reader.end(INPUT), not (stage.input.tiered or stage.copies_all)
     for job in stage.jobs:
-        if (got := site.position(job.name)) != (wanted := min(stage.history.position(job.name), end)):
+        committed = stage.history.position(job.name)
+        wanted = end if is_empty and committed >= 0 else min(committed, end)
+        if (got := site.position(job.name)) != wanted:
             raise AssertionError(f"the restored {job.name} has the offset {got}, and not {wanted}")
 
 

@@ -17,10 +17,10 @@ target_link_libraries(lance_sim PRIVATE lance::cluster lance_client lance_sim_di
 # The simulated cluster, likewise.
 add_executable(lance_cluster_sim cluster_main.cpp cluster_world.cpp cluster_inputs.cpp
   cluster_traffic.cpp cluster_harm.cpp cluster_end.cpp letter_harm.cpp model_member.cpp
-  real_member.cpp sim_journal.cpp sim_wal.cpp journal_requests.cpp checkers/forming.cpp
-  checkers/replication.cpp checkers/wal_files.cpp
+  cluster_shards.cpp real_member.cpp real_node.cpp sim_journal.cpp journal_requests.cpp
+  checkers/forming.cpp checkers/replication.cpp checkers/wal_files.cpp
   "${CMAKE_SOURCE_DIR}/actors/metadata/journal.cpp")
-target_link_libraries(lance_cluster_sim PRIVATE lance::cluster lance_sim_disk)
+target_link_libraries(lance_cluster_sim PRIVATE lance_sim_shard)
 
 # And simulated consumer groups.
 add_executable(lance_group_sim group_main.cpp group_world.cpp)
@@ -31,9 +31,14 @@ file(GLOB transaction_sim_sources CONFIGURE_DEPENDS transactions/*.cpp)
 add_executable(lance_transaction_sim seed_runner.cpp ${transaction_sim_sources})
 target_link_libraries(lance_transaction_sim PRIVATE lance::cluster lance_sim_disk)
 
+# Simulated nodes that run the server's own shard.
+file(GLOB sim_node_sources CONFIGURE_DEPENDS node/*.cpp)
+add_library(lance_sim_shard STATIC seed_runner.cpp sim_wal.cpp ${sim_node_sources})
+target_link_libraries(lance_sim_shard PUBLIC lance::shard lance_sim_disk lance_strict)
+
 file(GLOB compaction_sim_sources CONFIGURE_DEPENDS compaction/*.cpp)
-add_executable(lance_compaction_sim seed_runner.cpp sim_wal.cpp ${compaction_sim_sources})
-target_link_libraries(lance_compaction_sim PRIVATE lance::cluster lance_sim_disk)
+add_executable(lance_compaction_sim ${compaction_sim_sources})
+target_link_libraries(lance_compaction_sim PRIVATE lance_sim_shard)
 
 file(GLOB failover_sim_sources CONFIGURE_DEPENDS failover/*.cpp)
 add_executable(lance_failover_sim seed_runner.cpp ${failover_sim_sources}
@@ -48,11 +53,9 @@ file(GLOB mirror_sim_sources CONFIGURE_DEPENDS mirror/*.cpp)
 add_executable(lance_mirror_sim seed_runner.cpp ${mirror_sim_sources})
 target_link_libraries(lance_mirror_sim PRIVATE lance::cluster)
 
-# Tiered storage borrows the passes and the payloads of the compaction simulator.
 file(GLOB remote_sim_sources CONFIGURE_DEPENDS remote/*.cpp)
-add_executable(lance_remote_sim seed_runner.cpp ${remote_sim_sources} compaction/ledger.cpp
-  compaction/pass_driver.cpp compaction/payloads.cpp compaction/replica_reads.cpp)
-target_link_libraries(lance_remote_sim PRIVATE lance::cluster lance_sim_disk)
+add_executable(lance_remote_sim ${remote_sim_sources})
+target_link_libraries(lance_remote_sim PRIVATE lance_sim_shard)
 
 # lance_sim_test(<words of the name> <cost> <program> <argument>...): tests that cost more start first.
 add_custom_target(simulators)

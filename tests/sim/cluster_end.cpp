@@ -17,7 +17,7 @@ constexpr std::uint64_t catch_up_ns = 8 * ms_in_ns;
 cluster_node* cluster_history::leader_of(std::size_t log) {
   cluster_node* found = nullptr;
   for (auto& node : nodes_) {
-    if (!node.alive || node.logs[log].member->core().now() != role::leader)
+    if (!node.runs(log) || node.logs[log].member->core().now() != role::leader)
       continue;
     const auto term_of = [&](const cluster_node& one) {
       return one.logs[log].member->core().current_term();
@@ -52,6 +52,9 @@ void cluster_history::end_well() {
   if (broken_.any())
     return;
   quiet_ = true;
+  world_.faults = false;
+  for (auto& each : logs_) // Retention by age would go on appending batches.
+    each.policy = {};
   network_->heal();
   network_->loss = network_->repeat = 0;
   network_->delay_ns = 500 * us_in_ns;
@@ -59,6 +62,7 @@ void cluster_history::end_well() {
   for (auto& node : nodes_) {
     node.slow_until = 0;
     if (node.machine) {
+      node.machine->disk_level = storage::disk_level::ok;
       node.machine->disk.rates = {};
       node.machine->disk.capacity = ~std::uint64_t{0};
     }
@@ -127,8 +131,8 @@ std::string cluster_history::describe(std::size_t log) const {
   for (const auto& node : nodes_) {
     const auto& member = *node.logs[log].member;
     text += " node " + std::to_string(node.id.value);
-    if (!node.alive) {
-      text += " is dead;";
+    if (!node.runs(log)) {
+      text += node.alive ? " has not opened the log;" : " is dead;";
       continue;
     }
     const auto& core = member.core();

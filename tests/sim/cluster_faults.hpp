@@ -53,6 +53,8 @@ enum class cluster_event : std::uint8_t {
   cut_twice_in_lap,  ///< A log was truncated or rebased twice within a lap of its write-ahead log.
   resigned,          ///< A leader gave its log up without a successor.
   took_turn,         ///< A member got the permit for its campaign.
+  topic_changed,     ///< The operator changed a setting.
+  disk_low,          ///< A disk passed one of its watermarks.
   count
 };
 
@@ -69,7 +71,8 @@ inline constexpr std::array<std::string_view, cluster_event_kinds> cluster_event
     "rebased",          "evicted",           "returned",       "members_changed",
     "handed_over",      "trimmed",           "entry_read",     "summed_up",
     "read_answered",    "acknowledged",      "told_unknown",   "idle_ticks",
-    "cut_twice_in_lap", "resigned",          "took_turn"};
+    "cut_twice_in_lap", "resigned",          "took_turn",      "topic_changed",
+    "disk_low"};
 
 static_assert(!cluster_event_names.back().empty(), "every event has a name");
 

@@ -39,24 +39,28 @@ void cluster_history::break_link(cluster_node& here, const cluster_node& to) {
     return;
   report_.counts.note(cluster_event::link_broken);
   here.links.disconnect(to.id, time_of(here));
+  if (here.machine)
+    here.machine->disconnect(to.id);
   for (auto& one : here.logs)
-    if (one.member->alive())
-      one.member->unlinked(now(here), to.id);
+    if (one.model != nullptr && one.model->alive())
+      one.model->unlinked(now(here), to.id);
   if (harm_.below(2) != 0) // Half of the connections come back before any message.
     make_link(here, to);
 }
 
 void cluster_history::make_link(cluster_node& here, const cluster_node& to) {
   here.links.connect(to.id, to.options.links != nullptr, time_of(here));
+  if (here.machine)
+    return connect_shard(here, to);
   for (auto& one : here.logs)
-    if (one.member->alive())
-      one.member->linked(now(here), to.id);
+    if (one.model->alive())
+      one.model->linked(now(here), to.id);
 }
 
 // The tables know nothing of cut lines, and the two ends of a link do not agree. So a table is
 // often wrong in either direction, which may cost time but never a batch.
 void cluster_history::mend_links(cluster_node& node) {
-  if (node.options.links == nullptr)
+  if (node.options.links == nullptr && !node.machine)
     return;
   for (const auto& other : nodes_)
     if (other.alive && other.id != node.id && !node.links.is_up(other.id) &&
@@ -141,7 +145,7 @@ void cluster_history::let_one_outlive() {
   network_->heal();
   std::vector<batch_number> lost_from; // by all of them, where durability allows it
   for (const auto& one : left.logs) {
-    const auto end = one.member->core().log().committed_end.value;
+    const auto end = one.member->alive() ? one.member->core().log().committed_end.value : 0;
     lost_from.emplace_back(end - std::min(end, harm_.below(20)));
   }
   for (auto& each : nodes_) {
@@ -214,7 +218,7 @@ void cluster_history::harm_node(cluster_node& node) {
     }
     return;
   default:
-    if (node.alive) {
+    if (node.runs(log)) {
       const auto start = node.logs[log].member->disk.start.value;
       const auto end = node.logs[log].member->core().log().committed_end.value;
       if (end > start)
@@ -243,7 +247,8 @@ void cluster_history::leave_behind(cluster_node& node) {
   for (auto& other : nodes_)
     loop_.after(away_ns + harm_.below(20 * ms_in_ns), [this, &other] {
       for (std::size_t log = 0; log < logs_.size() && !quiet_ && other.alive; ++log)
-        trim(other, log, other.logs[log].member->core().log().committed_end);
+        if (other.runs(log))
+          trim(other, log, other.logs[log].member->core().log().committed_end);
     });
   loop_.after(away_ns + harm_.between(20, 200) * ms_in_ns, [this, &node, life = node.life] {
     if (!node.alive && node.life == life)
@@ -270,9 +275,9 @@ void cluster_history::restart_all() {
 
 // In good order if it takes no longer than that.
 void cluster_history::end_and_start(cluster_node& node, unsigned tries) {
-  bool ended = true;
+  const bool ended = !node.machine || node.machine->close();
   for (std::size_t log = 0; log < logs_.size(); ++log)
-    act(node, log, [&](sim_member& member, moment at) { ended = member.end(at) && ended; });
+    act(node, log, [](sim_member&, moment) {}); // The checkers see its last state.
   if (!node.alive)
     return; // it died over it
   if (!ended && tries > 0)

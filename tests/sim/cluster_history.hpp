@@ -23,6 +23,8 @@ class cluster_history {
   cluster_report run();
 
  private:
+  static constexpr std::uint32_t reads_max = 16; ///< Reads that wait for one leader.
+
   // cluster_world.cpp: nodes, their lives, and time
   void choose_options();
   void make_nodes();
@@ -47,18 +49,19 @@ class cluster_history {
   /// One input: input(member, moment).
   template <class Input>
   void act(cluster_node& node, std::size_t log, Input input) {
-    if (broken_.any() || !node.alive)
+    if (broken_.any() || !node.runs(log))
       return;
     node.logs[log].acks.reset();
     input(*node.logs[log].member, now(node));
     acted(node, log);
   }
   void acted(cluster_node& node, std::size_t log);
+  void judge_state(cluster_node& node, std::size_t log);
   void saw(cluster_node& node, std::size_t log, const cluster::raft_output& out);
   void count(const cluster::raft_output& out, const slot& one);
   void settle_clients(cluster_node& node, std::size_t log);
   void use_disk(cluster_node& node, std::size_t log);
-  void settle_soon(cluster_node& node, std::size_t log);
+  void says(cluster_node& node, std::size_t log, const cluster::message& what);
   void send(cluster_node& node, std::size_t log, letter one);
   void tick(cluster_node& node);
   void take_turn(cluster_node& node, std::size_t log);
@@ -89,6 +92,24 @@ class cluster_history {
   void trim(cluster_node& node, std::size_t log, batch_number to);
   [[nodiscard]] cluster_node& any() { return nodes_[harm_.below(nodes_.size())]; }
 
+  // cluster_shards.cpp: only with disks
+  void make_machine(cluster_node& node);
+  /// Returns false if the process has died.
+  [[nodiscard]] bool start_shard(cluster_node& node);
+  static void connect_shard(cluster_node& here, const cluster_node& to);
+  void poll_shards();
+  /// The first node forms a cluster if it has a port for others. With `has_port` its next process
+  /// has one.
+  void share_shards(bool has_port);
+  void configure(cluster_node& node, std::size_t log);
+  void configure_all(std::size_t log);
+  void change_topic(std::size_t log);
+  void delete_records(std::size_t log);
+  void lower_disk(cluster_node& node);
+  void set_disk(cluster_node& node, storage::disk_level level);
+  void operate_shards();
+  void truncate_again(cluster_node& node, std::size_t log);
+
   // cluster_end.cpp: everything heals, and must come right
   void end_well();
   void wait_until(std::uint64_t step_ns, const std::function<bool(std::size_t)>& is_well);
@@ -100,12 +121,12 @@ class cluster_history {
 
   const cluster_run how_;
   cluster_report report_;
-  trace told_;
-  event_loop loop_{told_};
-  violations broken_;
+  scenario world_{how_.seed};
+  trace& told_ = world_.told;
+  event_loop& loop_ = world_.loop;
+  violations& broken_ = world_.broken;
   random_stream shape_, story_, harm_, chance_, disks_, traffic_, linking_;
-  fault_counts disk_faults_;
-  cluster::raft_options options_;
+  cluster::raft_options& options_ = world_.raft;
   std::vector<log_state> logs_;
   std::vector<cluster_node> nodes_;
   std::unique_ptr<sim_network> network_;
@@ -114,7 +135,7 @@ class cluster_history {
   bool sum_due_ = false;
   std::uint64_t next_id_ = 1;
   std::uint64_t newest_build_ = 0;
-  bool eager_ = false;         ///< the first node leads new logs
+  bool eager_ = false;         ///< the first node leads new logs; shards know placements
   bool may_lose_ = false;      ///< the logs' durability is below fsync
   std::uint64_t pause_ns_ = 0; ///< of clients, at most
   std::uint64_t tick_ns_ = 0;  ///< how often members look at their clocks

@@ -27,8 +27,12 @@ void cluster_history::acted(cluster_node& node, std::size_t log) {
     report_.counts.note(cluster_event::crashed_in_output);
     return crash(node);
   }
-  if (!one.member->settled())
-    return;
+  if (one.member->settled())
+    judge_state(node, log);
+}
+
+void cluster_history::judge_state(cluster_node& node, std::size_t log) {
+  auto& one = node.logs[log];
   const auto& core = one.member->core();
   told_.note("acted", {node.id.value, log, core.current_term().value,
                        static_cast<std::uint64_t>(core.now()), one.member->disk.end().value,
@@ -46,6 +50,8 @@ void cluster_history::saw(cluster_node& node, std::size_t log, const raft_output
   auto& promises = *logs_[log].promises;
   promises.wants(*one.member, out);
   count(out, one);
+  if (one.real != nullptr && (out.truncate_to || out.begin_at) && harm_.coin())
+    truncate_again(node, log);
   one.committed_end = out.committed_end;
   if (out.changed) {
     // What waited for an earlier leadership will never be told.
@@ -63,6 +69,8 @@ void cluster_history::saw(cluster_node& node, std::size_t log, const raft_output
   one.answered.insert(one.answered.end(), out.reads.begin(), out.reads.end());
   if (one.member->core().now() == role::leader)
     judge_window(node, log);
+  if (one.real != nullptr) // A turn of a shard has many inputs.
+    judge_state(node, log);
 }
 
 void cluster_history::count(const raft_output& out, const slot& one) {
@@ -146,17 +154,11 @@ void cluster_history::use_disk(cluster_node& node, std::size_t log) {
   }
 }
 
-void cluster_history::settle_soon(cluster_node& node, std::size_t log) {
-  if (std::exchange(node.logs[log].settling, true))
-    return;
-  after(node, disks_.between(1 * us_in_ns, 40 * us_in_ns), [this, &node, log] {
-    node.logs[log].settling = false;
-    act(node, log, [](sim_member& member, moment at) { member.settle(at); });
-  });
+void cluster_history::says(cluster_node& node, std::size_t log, const message& what) {
+  logs_[log].promises->says(*node.logs[log].member, what);
 }
 
 void cluster_history::send(cluster_node& node, std::size_t log, letter one) {
-  logs_[log].promises->says(*node.logs[log].member, one.what);
   const auto to = std::size_t{one.what.to.value} - 1;
   // Just after a vote is a good moment to die.
   if (const auto* vote = std::get_if<vote_reply>(&one.what.body);
@@ -190,7 +192,9 @@ void cluster_history::send(cluster_node& node, std::size_t log, letter one) {
       else
         other.die_in = harm_.below(6);
     }
-    act(other, log, [&](sim_member& member, moment at) { member.receive(at, *shared); });
+    if (other.machine)
+      return other.machine->receive(*shared);
+    act(other, log, [&](sim_member&, moment at) { other.logs[log].model->receive(at, *shared); });
   });
 }
 
@@ -200,7 +204,7 @@ void cluster_history::tick(cluster_node& node) {
     take_turn(node, log);
     if (!node.alive)
       return;
-    if (!sparing_ || time_of(node) >= node.logs[log].member->due_ns())
+    if (!sparing_ || how_.disks || time_of(node) >= node.logs[log].member->due_ns())
       act(node, log, [](sim_member& member, moment at) { member.tick(at); });
     if (!node.alive)
       return;

@@ -213,11 +213,13 @@ bool judge(const arguments& given, const totals& all) {
                            kind == cluster_event::took_turn;
     const bool where_allowed = kind == cluster_event::commits_lost; // in one cluster of six
     const bool of_disks = kind == cluster_event::cut_twice_in_lap;
+    const bool of_shards = kind == cluster_event::topic_changed || kind == cluster_event::disk_low;
     enough &= often_enough(cluster_event_names[i], all.counts.of(kind),
-                           of_models && given.disks ? 0
-                           : of_disks               ? (given.disks ? least / 25 : 0)
-                           : where_allowed          ? least / 6
-                                                    : least);
+                           of_models && given.disks    ? 0
+                           : of_disks                  ? (given.disks ? least / 25 : 0)
+                           : of_shards && !given.disks ? least / disks_each
+                           : where_allowed             ? least / 6
+                                                       : least);
   }
   std::printf("\non their disks\n");
   // Few of the short histories have disks.

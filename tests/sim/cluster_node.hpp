@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "cluster/metadata/metadata.hpp"
 #include "tests/sim/checkers/replication.hpp"
 #include "tests/sim/model_member.hpp"
 #include "tests/sim/real_member.hpp"
@@ -36,7 +37,6 @@ struct slot {
   std::optional<cluster::ack_points> acks; ///< of the outputs of the input under way
   std::map<std::uint64_t, batch_number> reads;
   std::vector<cluster::read_answer> answered;
-  bool settling = false;
 };
 
 /// A node's clocks, for its storage.
@@ -70,8 +70,10 @@ struct cluster_node {
   std::vector<slot> logs;
   // with a disk
   std::unique_ptr<node_clock> clock;
-  std::unique_ptr<real_machine> machine;
-  std::unique_ptr<real_process> process;
+  std::unique_ptr<real_node> machine;
+
+  /// A shard opens its logs some time after the start of the process, and may fail to.
+  [[nodiscard]] bool runs(std::size_t log) const { return alive && logs[log].member->alive(); }
 };
 
 struct log_state {
@@ -84,6 +86,9 @@ struct log_state {
   bool shared = true;
   bool ever_shared = true; ///< and others may have had a replica
   node_id founder;         ///< the first voter
+  // with disks
+  std::vector<node_id> created;
+  cluster::topic_policy policy; ///< Without mode and durability.
 };
 
 } // namespace lance::sim

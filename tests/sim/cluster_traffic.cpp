@@ -19,7 +19,7 @@ void cluster_history::client_deed() {
   for (auto deeds = traffic_.between(1, 3); deeds > 0; --deeds) {
     auto& node = nodes_[traffic_.below(nodes_.size())];
     const auto log = traffic_.below(logs_.size());
-    if (!node.alive)
+    if (!node.runs(log))
       continue;
     const bool lonely = nodes_.size() > 1 && node.logs[log].member->core().leads_alone();
     if (!quiet_ && traffic_.below(lonely ? 10 : 40) == 0)
@@ -40,11 +40,15 @@ void cluster_history::client_deed() {
       journal_->plan(node.at, id, node.build);
     // Now and then the largest that there may be.
     const auto bytes = !how_.disks                ? traffic_.between(50, 400)
-                       : traffic_.below(200) == 0 ? real_machine::payload_bytes_max
+                       : traffic_.below(200) == 0 ? real_node::payload_bytes_max
                                                   : traffic_.between(50, 3000);
+    if (how_.disks) {
+      node.logs[log].real->produce(id, 1, bytes);
+      continue;
+    }
     act(node, log, [&](sim_member& member, moment at) {
       const auto in_term = member.core().current_term();
-      const auto number = member.propose(at, id, bytes);
+      const auto number = node.logs[log].model->propose(at, id, bytes);
       // It may already have led to another role: nobody tells of it any more then.
       if (number && member.alive() && member.core().current_term() == in_term &&
           member.core().now() == role::leader)
@@ -58,13 +62,23 @@ void cluster_history::client_deed() {
 void cluster_history::sum_journal_up(cluster_node& node) {
   if (!node.logs[0].waiting.empty()) // ingestion may hold an entry that its log does not show yet
     return;
+  auto* const real = node.logs[0].real;
+  if (real != nullptr && real->produces())
+    return;
   std::optional<batch_number> first;
   const auto rows = journal_->sum_up(node.at, *node.logs[0].member);
   sum_due_ = rows.empty();
+  if (real != nullptr && !rows.empty()) {
+    real->produce(next_id_, rows.size(), 100);
+    for (const auto& each : rows)
+      journal_->row(next_id_++, each);
+    return journal_->summed_up(real->disk.end(), next_id_ - 1);
+  }
   for (const auto& each : rows) {
     const auto id = next_id_++;
     std::optional<batch_number> number;
-    act(node, 0, [&](sim_member& member, moment at) { number = member.propose(at, id, 100); });
+    act(node, 0,
+        [&](sim_member&, moment at) { number = node.logs[0].model->propose(at, id, 100); });
     if (!number)
       return;
     first = first.value_or(*number);
@@ -76,6 +90,8 @@ void cluster_history::sum_journal_up(cluster_node& node) {
 
 void cluster_history::read(cluster_node& node, std::size_t log) {
   auto& one = node.logs[log];
+  if (how_.disks && one.reads.size() >= reads_max)
+    return;
   act(node, log, [&](sim_member& member, moment at) {
     const auto token = next_id_++;
     one.reads[token] = logs_[log].promises->read_asked();
@@ -90,7 +106,7 @@ void cluster_history::read_from_all(std::size_t log) {
   for (unsigned i = 1; i <= times; ++i)
     loop_.after(i * traffic_.between(5, 20) * ms_in_ns, [this, log] {
       for (auto& node : nodes_)
-        if (node.alive && node.logs[log].member->core().now() == role::leader)
+        if (node.runs(log) && node.logs[log].member->core().now() == role::leader)
           read(node, log);
     });
 }
@@ -104,6 +120,8 @@ void cluster_history::ask_something(cluster_node& node, std::size_t log) {
     for (const auto& each : nodes_)
       if (each.id != other && traffic_.coin())
         wanted.push_back(each.id);
+    if (how_.disks)
+      configure_all(log);
   }
   bool refused = false;
   bool changed = false;
@@ -121,7 +139,10 @@ void cluster_history::ask_something(cluster_node& node, std::size_t log) {
       if (model->resign(at))
         report_.counts.note(cluster_event::resigned);
     });
-  logs_[log].ever_shared = logs_[log].ever_shared || logs_[log].shared;
+  if (how_.disks)
+    share_shards(false);
+  else
+    logs_[log].ever_shared = logs_[log].ever_shared || logs_[log].shared;
   act(node, log, [&](sim_member& member, moment at) {
     const bool grows = member.core().leads_alone() && nodes_.size() > 1 && traffic_.coin();
     if (grows) {
@@ -154,6 +175,8 @@ void cluster_history::ask_something(cluster_node& node, std::size_t log) {
   // Before others can join, the only node of the log is restarted with a port for them.
   if (refused && node.alive && !quiet_) {
     logs_[log].shared = true;
+    if (how_.disks)
+      share_shards(true);
     end_and_start(node, 100);
   }
 }

@@ -27,8 +27,6 @@ enum concern : std::uint64_t {
   linking
 };
 
-constexpr std::uint64_t nodes_max = 7;
-
 } // namespace
 
 cluster_history::cluster_history(const cluster_run& how)
@@ -56,7 +54,8 @@ void cluster_history::choose_options() {
   options_.demote_after_ns = 300 * ms_in_ns;
   options_.abstain_ns = 300 * ms_in_ns;
   options_.promote_batches = 4;
-  options_.reads_max = 16;
+  if (!how_.disks) // A shard relies on room for its own read, so the history limits the others.
+    options_.reads_max = reads_max;
   pause_ns_ = shape_.between(1, 10) * ms_in_ns;
   tick_ns_ = shape_.between(4, 15) * ms_in_ns; // up to every other beat
   random_stream ticking{report_.seed, concern::ticking};
@@ -83,11 +82,8 @@ void cluster_history::make_nodes() {
     nodes_[i].at = i;
     nodes_[i].build = shape_.below(newest_build_ + 1);
     nodes_[i].rate = wild ? shape_.between(500, 2000) : shape_.between(800, 1250);
-    if (how_.disks) {
-      nodes_[i].clock = std::make_unique<node_clock>([this, i] { return time_of(nodes_[i]); });
-      nodes_[i].machine = std::make_unique<real_machine>(report_.seed * nodes_max + i, shape_,
-                                                         loop_, told_, disk_faults_);
-    }
+    if (how_.disks)
+      make_machine(nodes_[i]);
   }
   choose_levels();
   // Mostly few logs, whose members then meet often; now and then as many as a node has.
@@ -101,13 +97,17 @@ void cluster_history::make_nodes() {
     one.registry = std::make_unique<batch_registry>(one.id, broken_);
     logs_.push_back(std::move(one));
     membership members;
-    const bool grows = shape_.below(6) == 0; // from the node that was there first
-    const auto voters = grows ? 1 : shape_.below(3) == 0 ? shape_.between(1, count) : count;
+    const bool grows = shape_.below(6) == 0;     // from the node that was there first
+    const bool as_first = how_.disks && log > 0; // A shard is shared with all its logs, or none.
+    const auto voters = grows || (as_first && !logs_.front().ever_shared) ? 1
+                        : shape_.below(3) == 0                            ? shape_.between(1, count)
+                                                                          : count;
     for (std::size_t i = 0; i < voters; ++i)
       members.voters.push_back(nodes_[i].id);
-    logs_.back().ever_shared = voters > 1;
+    logs_.back().created = members.voters;
+    logs_.back().ever_shared = as_first ? logs_.front().ever_shared : voters > 1;
     logs_.back().founder = nodes_.front().id;
-    logs_.back().shared = voters > 1 || (!grows && shape_.coin());
+    logs_.back().shared = as_first ? logs_.front().shared : voters > 1 || (!grows && shape_.coin());
     for (auto& node : nodes_)
       make_member(node, log, members);
   }
@@ -137,16 +137,24 @@ void cluster_history::choose_levels() {
 
 void cluster_history::make_member(cluster_node& node, std::size_t log, const membership& members) {
   sim_member::hooks hooks;
-  hooks.send = [this, &node, log](letter one) { send(node, log, std::move(one)); };
+  hooks.send = [this, &node, log](letter one) {
+    says(node, log, one.what);
+    send(node, log, std::move(one));
+  };
   hooks.saw = [this, &node, log](const raft_output& out) { saw(node, log, out); };
   hooks.survives = [&node](deed) { return !node.die_in || (*node.die_in)-- != 0; };
-  hooks.started_over = [this, &node, log] { logs_[log].promises->started(node.id); };
-  hooks.wake = [this, &node, log] { settle_soon(node, log); };
+  hooks.started_over = [this, &node, log] {
+    logs_[log].promises->started(node.id);
+    node.logs[log].reads.clear();
+  };
+  hooks.says = [this, &node, log](const message& what) { says(node, log, what); };
+  hooks.placed = [&node, log](batch_number number, std::uint64_t id) {
+    node.logs[log].waiting.push_back({number, id});
+  };
   slot made;
   if (how_.disks) {
-    auto real = std::make_unique<real_member>(node.id, logs_[log].id, node.options, members,
-                                              std::move(hooks), *logs_[log].registry,
-                                              [&node]() -> real_process& { return *node.process; });
+    auto real = std::make_unique<real_member>(*node.machine, logs_[log].id, node.options,
+                                              std::move(hooks), *logs_[log].registry);
     made.real = real.get();
     made.member = std::move(real);
   } else {
@@ -178,15 +186,11 @@ void cluster_history::start(cluster_node& node) {
   if (harm_.below(4) == 0)
     node.build = newest_build_;
   told_.note("start", {node.id.value});
-  if (how_.disks) {
-    node.process = std::make_unique<real_process>(*node.machine, loop_, *node.clock, disks_,
-                                                  node.id, node.options);
-    for (auto& one : node.logs)
-      one.real->lift_fence = quiet_ || harm_.coin();
-  }
+  if (how_.disks && !start_shard(node))
+    return crash(node);
   for (std::size_t log = 0; log < logs_.size(); ++log) {
     auto& one = node.logs[log];
-    one.flushing = one.reading = one.settling = false;
+    one.flushing = one.reading = false;
     one.committed_end = {};
     one.waiting.clear();
     one.reads.clear();
@@ -207,7 +211,7 @@ void cluster_history::crash(cluster_node& node, bool power) {
   told_.note("crash", {node.id.value});
   report_.counts.note(cluster_event::crashed);
   if (node.machine)
-    node.machine->disk.cancel_reads();
+    node.machine->stop();
   for (auto& one : node.logs) {
     if (one.real != nullptr) {
       one.member->crash(0);
@@ -225,7 +229,6 @@ void cluster_history::crash(cluster_node& node, bool power) {
     report_.counts.note(cluster_event::batches_lost, had.value - one.member->disk.end().value);
   }
   if (node.machine) {
-    node.process.reset();
     if (power)
       node.machine->disk.crash();
     else
@@ -246,9 +249,8 @@ void cluster_history::crash(cluster_node& node, bool power) {
 
 void cluster_history::run_until(std::uint64_t end_ns, const std::function<bool()>& done) {
   while (!broken_.any() && !done() && loop_.now_ns() < end_ns && loop_.step())
-    for (auto& node : nodes_)
-      if (node.process && node.process->wal)
-        node.process->wal->end_turn();
+    if (how_.disks)
+      poll_shards();
 }
 
 cluster_report cluster_history::run() {
@@ -268,6 +270,8 @@ cluster_report cluster_history::run() {
     if (quiet_)
       return;
     some_harm();
+    if (how_.disks)
+      operate_shards();
     // Storms, in which nobody leads for long, and between them time to get somewhere.
     constexpr std::uint64_t paces_ms[] = {20, 40, 40, 100, 400};
     if (harm_.below(64) == 0)
@@ -286,13 +290,13 @@ cluster_report cluster_history::run() {
   report_.simulated_ns = loop_.now_ns();
   for (const auto& each : logs_)
     report_.committed += each.promises->committed();
-  report_.disk_faults = disk_faults_;
   report_.violation = broken_.first();
   for (auto& node : nodes_)
     if (node.alive && node.machine) {
       node.machine->disk.die();
       crash(node, false);
     }
+  report_.disk_faults = world_.disk_faults;
   return report_;
 }
 

@@ -21,17 +21,16 @@ class model_member final : public sim_member {
   [[nodiscard]] const cluster::raft& core() const override { return *core_; }
 
   void tick(cluster::moment at) override;
-  void settle(cluster::moment) override {}
-  void receive(cluster::moment at, const letter& what) override;
+  void receive(cluster::moment at, const letter& what);
   [[nodiscard]] bool accepting() const override { return core_->accepting(); }
-  std::optional<batch_number> propose(cluster::moment at, std::uint64_t id,
-                                      std::uint64_t bytes) override;
+  /// Appends one batch of a client; nothing when it cannot.
+  std::optional<batch_number> propose(cluster::moment at, std::uint64_t id, std::uint64_t bytes);
   result<> change(cluster::moment at, cluster::membership_step step, node_id node) override;
   result<> transfer(cluster::moment at, node_id to) override;
   result<> read(cluster::moment at, std::uint64_t token) override;
   void set_fit(cluster::moment at, bool fit) override;
-  void unlinked(cluster::moment at, node_id node) override { core_->unlinked(at, node); }
-  void linked(cluster::moment at, node_id node) override { core_->linked(at, node); }
+  void unlinked(cluster::moment at, node_id node) { core_->unlinked(at, node); }
+  void linked(cluster::moment at, node_id node) { core_->linked(at, node); }
   bool trim(cluster::moment at, batch_number start) override;
   result<> resign(cluster::moment at);
   void permit_campaign(cluster::moment at);

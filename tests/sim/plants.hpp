@@ -185,6 +185,8 @@ inline constexpr std::array<std::string_view, plant_kinds> plant_names{
     "remote_restore_revives",
     "remote_list_before_files",
     "remote_lone_start_unreported",
+    "remote_end_deletes_offloaded",
+    "remote_keep_for_gives_way",
 };
 
 static_assert(!plant_names.back().empty(), "every plant has a name");

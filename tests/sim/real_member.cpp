@@ -4,8 +4,6 @@
 #include <cstring>
 #include <tuple>
 
-#include "cluster/replica/control_entry.hpp"
-#include "runtime/check.hpp"
 #include "storage/format/layout.hpp"
 #include "tests/sim/checkers/wal_files.hpp"
 
@@ -25,6 +23,23 @@ std::vector<std::byte> payload_of(std::uint64_t id, std::uint64_t bytes) {
     std::memcpy(payload.data() + at, &word, std::min(sizeof word, payload.size() - at));
   }
   return payload;
+}
+
+void advance(storage::append_start& place, const storage::sealed_batch& batch) {
+  const auto& header = batch.header;
+  place.next_number = batch_number{header.number.value + 1};
+  place.next_offset = header.end_offset();
+  place.next_record = header.end_record();
+  place.last_term = header.in_term;
+  place.last_key = header.key;
+  place.last_time_ns = header.append_time_ns;
+  place.previous_crc = header.header_crc;
+  place.in_segment = true;
+  place.segment = batch.segment;
+  place.position = batch.file_end();
+  if (header.has(storage::batch_flag::starts_segment))
+    ++place.segments_begun;
+  place.producers.appended(header);
 }
 
 } // namespace
@@ -57,219 +72,84 @@ const model_batch* batch_registry::holds(batch_number number, term in_term, std:
   return &at->second.what;
 }
 
-// -- machine and process -------------------------------------------------------------------------
+// -- inputs --------------------------------------------------------------------------------------
 
-real_machine::real_machine(std::uint64_t seed, random_stream& shape, event_loop& loop, trace& told,
-                           fault_counts& counted)
-    : disk(seed) {
-  disk.told = &told;
-  disk.counted = &counted;
-  disk.later = [&loop](std::uint64_t delay_ns, std::function<void()> deed) {
-    loop.after(delay_ns, std::move(deed));
-  };
-  chosen.payload_bytes_max = payload_bytes_max;
-  chosen.segment_bytes = 32 * KiB + shape.below(4) * 16 * KiB; // each node has its own options
-  chosen.allocate_bytes = 40 * KiB + shape.below(3) * 8 * KiB;
-  chosen.first_allocate_bytes = 4 * KiB << shape.below(4);
-  chosen.quiesce_after_ns = shape.between(20, 2000) * ms_in_ns;
-  chosen.preallocate_bytes = shape.below(3) * 8 * KiB;
-  chosen.group_bytes = shape.coin() ? 16 * KiB : 128 * KiB;
-  chosen.tail_cache_bytes = shape.coin() ? 0 : 64 * KiB; // what is not in memory is read
-  chosen.read_depth = static_cast<std::uint32_t>(shape.between(1, 4));
-  chosen.open_segments = 2;
-  chosen.index_group_entries = static_cast<std::uint32_t>(shape.between(1, 8));
-  helps = shape.below(8) != 0;
-  chosen.tick_ns = shape.between(2, 30) * ms_in_ns;
-  append_pool = *runtime::buffer_pool::make(
-      {.count = 96, .buffer_bytes = shape.coin() ? 8 * KiB : 16 * KiB, .huge_pages = false});
-  read_pool = *runtime::buffer_pool::make(
-      {.count = chosen.read_depth, .buffer_bytes = 32 * KiB, .huge_pages = false});
-  if (shape.below(5) != 0) {
-    choose_wal_options(chosen, shape);
-    wal_pool = make_wal_pool(shape);
-  }
-  LANCE_CHECK(storage::validate(chosen).empty());
-  LANCE_CHECK(disk.make_directories(storage::layout::join(data_directory, "segments")).has_value());
+real_member::real_member(real_node& node, log_id log, const raft_options& chosen, hooks how,
+                         batch_registry& registry)
+    : sim_member(node.id, log, chosen, std::move(how)), node_(node), registry_(registry) {
+  node.add(log, *this);
 }
 
-real_process::real_process(real_machine& on, event_loop& loop, const runtime::clock& clock,
-                           random_stream& chance, node_id self, const raft_options& chosen)
-    : machine(on), timers(loop), random(chance), replayed(replay(on.disk)), arena(*on.append_pool),
-      helper_(loop, chance), cache_(on.chosen.tail_cache_bytes), recycled_(160 * KiB),
-      reader_(*on.read_pool, on.chosen) {
-  environment.door = &on.disk;
-  environment.cache = &cache_;
-  environment.clock = &clock;
-  environment.helper = on.helps ? &helper_ : nullptr;
-  environment.owner = this;
-  environment.recycled = &recycled_;
-  environment.quarantine = "data/quarantine";
-  environment.chosen = on.chosen;
-  if (on.wal_pool) {
-    wal = std::make_unique<sim_wal>(environment, 0U, *on.wal_pool, loop, chance, *on.disk.counted);
-    environment = wal->environment();
-  }
-  places = {&environment, on.append_pool.get(), &reader_, chosen, self, 0, &arena};
-  if (auto book = storage::vote_book::open(on.disk, data_directory))
-    votes = std::move(*book);
-}
-
-real_process::~real_process() {
-  machine.disk.cancel_reads();
-}
-
-void real_process::log_changed(storage::log& which) {
-  for (const auto* each : members_)
-    if (each->uses(which))
-      each->woken();
-}
-
-// -- the process of one member -------------------------------------------------------------------
-
-real_member::real_member(node_id self, log_id log, const raft_options& chosen, membership created,
-                         hooks how, batch_registry& registry,
-                         std::function<real_process&()> process)
-    : sim_member(self, log, chosen, std::move(how)), created_(std::move(created)),
-      registry_(registry), find_process_(std::move(process)) {
-  policy_.log = log;
-  policy_.directory =
-      storage::layout::log_directory(data_directory, "t" + std::to_string(log.value), 0);
-  policy_.retention.max_bytes = 8 * 32 * KiB;
-}
-
-bool real_member::start(moment at) {
-  process_ = &find_process_();
+bool real_member::start(moment) {
   dying_ = false;
-  armed_ns_ = 0;
-  auto& process = *process_;
   cut_at_bytes_.reset();
-  if (!process.replayed && process.replayed.error().code != errc::io_failed)
-    registry_.report("acknowledged stays", "a write-ahead log is corrupted by a crash");
-  if (!process.replayed || !process.votes)
-    return false;
-  replica_identity who{self_, created_, std::nullopt, true, unshared_past, unshared};
-  if (const auto* row = process.votes->find(log_); row != nullptr)
-    who.promised = vote_record{row->log, row->current, row->vote};
-  policy_.replicated = !unshared;
-  if (may_lose)
-    policy_.level = process.random.coin() ? durability::written : durability::memory;
-  auto policy = policy_;
-  policy.lift_fence = std::exchange(lift_fence, false);
-  auto found = open_replica(process.environment, policy, who);
-  if (!found || process.machine.disk.dead())
-    return false;
-  if (process.machine.disk.exists(
-          storage::layout::join(policy_.directory, storage::layout::deferred_name)))
-    registry_.report("acknowledged stays", "replayed batches do not fit their segment");
-  disk.current = found->start.current;
-  disk.vote = found->start.vote;
-  found->start.eager = campaigns_at_once(found->start);
-  judge_state_file();
-  replica_owner& owner = *this;
-  replica_ = std::make_unique<replica>(process.places, policy_, who, std::move(*found), owner, at);
-  replica_->set_may_idle(chosen_.idle_heartbeat_ns != 0);
-  replica_->set_has_readers(has_readers());
-  process.join(*this);
-  after(at);
   return true;
 }
 
 void real_member::crash(std::uint64_t) {
-  replica_.reset();
-  appender_.reset();
-  controls_.clear();
-  taken_.clear();
-  late_.clear();
+  replica_ = nullptr;
+  appends_.reset();
+  unplaced_.clear();
+  unanswered_.clear();
+  acknowledged_ends_.clear();
 }
 
-void real_member::tick(moment at) {
-  replica_->tick(at);
-  after(at);
+bool real_member::alive() const noexcept {
+  return replica_ != nullptr && node_.process->shard().find(log_) != nullptr;
 }
 
-void real_member::settle(moment at) {
-  hand_in(at);
-  for (const auto node : std::exchange(deferred_, {}))
-    if (!replica_->resume_fetch(at, node))
-      defer(node);
-  replica_->settle(at);
-  after(at);
+moment real_member::direct_call() {
+  auto& shard = node_.process->shard();
+  shard.changed(hosted());
+  return shard.now();
 }
 
-void real_member::receive(moment at, const letter& what) {
-  replica_->receive(at, what.what, what.beside);
-  after(at);
+result<> real_member::change(moment, membership_step step, node_id node) {
+  return replica_->change_members(direct_call(), step, node);
 }
 
-result<> real_member::change(moment at, membership_step step, node_id node) {
-  const auto done = replica_->change_members(at, step, node);
-  after(at);
-  return done;
+result<> real_member::transfer(moment, node_id to) {
+  return replica_->transfer(direct_call(), to);
 }
 
-result<> real_member::transfer(moment at, node_id to) {
-  const auto done = replica_->transfer(at, to);
-  after(at);
-  return done;
+result<> real_member::read(moment, std::uint64_t token) {
+  return replica_->read(direct_call(), token);
 }
 
-result<> real_member::read(moment at, std::uint64_t token) {
-  const auto done = replica_->read(at, token);
-  after(at);
-  return done;
-}
-
-void real_member::set_fit(moment at, bool fit) {
+void real_member::set_fit(moment, bool fit) {
   if (!fit)
-    replica_->step_down(at);
-  after(at);
+    replica_->step_down(direct_call());
 }
 
-bool real_member::end(moment at) {
-  replica_->end(at);
-  replica_->settle(at);
-  replica_->tick(at);
-  return replica_->ended();
+bool real_member::trim(moment, batch_number to) {
+  node_.process->to_storage().post(actors::drop_before{log_, to});
+  return std::exchange(was_trimmed_, false);
 }
+
+void real_member::delete_records() {
+  const record_number before{
+      node_.world.random.between(0, hosted().replica.visible().records.value)};
+  node_.process->to_storage().post(actors::read_request{.from = {},
+                                                        .log = log_,
+                                                        .what = actors::record_deletion{before},
+                                                        .received_ns = node_.clock->steady_ns()});
+}
+
+// -- checks of the files -------------------------------------------------------------------------
 
 // What was written down beside the log is read as it was written, or not at all.
 void real_member::judge_state_file() {
-  auto& machine = *process_;
-  const auto path = storage::layout::join(policy_.directory, storage::layout::replica_name);
-  if (!machine.machine.disk.exists(path))
+  const auto path = storage::layout::join(hosted().directory, storage::layout::replica_name);
+  if (!node_.disk.exists(path))
     return;
-  auto bytes = machine.machine.disk.content(path);
-  const auto at = machine.random.below(bytes.size());
-  if (machine.random.coin())
-    bytes[at] ^= std::byte{1} << machine.random.below(8);
+  auto bytes = node_.disk.content(path);
+  const auto at = node_.world.random.below(bytes.size());
+  if (node_.world.random.coin())
+    bytes[at] ^= std::byte{1} << node_.world.random.below(8);
   else
     bytes.resize(at);
   if (decode_replica_state(bytes))
     registry_.report("damage is noticed", "the file `replica` is read with a wrong byte");
-}
-
-bool real_member::trim(moment at, batch_number to) {
-  if (process_->random.below(4) == 0) { // whoever changes one changes the other
-    policy_.linger_ns = process_->random.below(3) * 100 * us_in_ns;
-    replica_->set_policy(policy_);
-  }
-  const auto before = disk.start;
-  replica_->trim(at, to);
-  delete_records(at);
-  after(at);
-  return disk.start > before;
-}
-
-// As a leader does: when its last deletion is committed.
-void real_member::delete_records(moment at) {
-  if (!accepting() || !controls_.empty() || replica_->log() == nullptr)
-    return;
-  const auto open_from = std::max(core().log().committed_end, disk.start).value - disk.start.value;
-  for (auto i = open_from; i < disk.batches.size(); ++i)
-    if (disk.batches[i].deletes_before)
-      return;
-  if (const auto records = replica_->log()->durable_records().value; records > 0)
-    (void)replica_->append_marker(at, record_number{1 + process_->random.below(records)});
 }
 
 // However the log was opened, cut off or begun: what its last deletion says is known.
@@ -288,156 +168,83 @@ void real_member::judge_deleted(const storage::log& log) {
   }
 }
 
-// What waited for the replica to be through.
-void real_member::after(moment at) {
-  while (!controls_.empty() && appender_ && !dying_) {
-    auto control = std::move(controls_.front());
-    controls_.pop_front(); // it may lead no more when append() returns, and want none of them
-    const model_batch what{leads_in_, 0, control.members, 0, 0, 0, control.deletes_before};
-    if (!append(at, encode(control), true, what)) {
-      controls_.push_front(std::move(control)); // there was no room
-      break;
-    }
+// -- producers -----------------------------------------------------------------------------------
+
+// A producer continues after its last placed batch. If it has another one under way, the shard
+// takes the new one for a duplicate. A series has a producer of its own, whose sequence numbers
+// make the shard reject all batches after a gap.
+void real_member::produce(std::uint64_t first_id, std::uint64_t count, std::uint64_t bytes) {
+  const auto producer = count > 1           ? producers + 1
+                        : first_id % 3 == 0 ? 1 + first_id % producers
+                                            : 0;
+  const auto known = appends_->producers.find(producer);
+  auto sequence = known && known->count > 0 ? known->newest().last_sequence : 0;
+  std::vector<shard_process::produced_batch> batches;
+  for (auto id = first_id; id < first_id + count; ++id) {
+    actors::incoming_batch request;
+    request.from.ticket = id;
+    request.log = log_;
+    request.record_count = 1;
+    if (producer != 0)
+      request.producer = {producer, 1, ++sequence};
+    batches.push_back({request, payload_of(id, bytes)});
+    unplaced_[id] = {term{}, id, std::nullopt, bytes, producer, request.producer.sequence};
   }
-  if (replica_->settled())
-    look_at_log(*replica_);
-  come_back_when_due(at);
+  if (!node_.process->produce(std::move(batches)))
+    unplaced_.erase(unplaced_.find(first_id), unplaced_.end());
 }
 
-// A group lingers: before the next tick.
-void real_member::come_back_when_due(moment at) {
-  const auto* log = replica_->log();
-  const auto due_ns = log == nullptr ? ~std::uint64_t{0} : log->due_ns();
-  if (due_ns == ~std::uint64_t{0} || std::exchange(armed_ns_, due_ns) == due_ns)
+void real_member::sealed(actors::sealed::part& part, std::span<const actors::pending_ack> acks) {
+  if (node_.disk.dead() || !alive())
     return;
-  process_->timers.after(due_ns - std::min(due_ns, at.now_ns), [this] {
-    armed_ns_ = 0; // by a slow clock it may be too early still
-    how_.wake();
-  });
-}
-
-// -- ingestion -----------------------------------------------------------------------------------
-
-std::optional<batch_number> real_member::propose(moment at, std::uint64_t id, std::uint64_t bytes) {
-  if (!accepting() || !controls_.empty())
-    return std::nullopt;
-  model_batch what{leads_in_, id, std::nullopt, bytes, 0, 0};
-  if (id % 3 == 0) {
-    what.producer = 1 + id % producers;
-    what.sequence = next_sequence(what.producer);
+  // The shard drops a run of a lost term before the replica sees it. The replica promises to drop
+  // it too, so it gets half of them first.
+  if (!appends_ || part.in_term != leads_in_) {
+    if (node_.world.random.coin())
+      replica_->submit(direct_call(), part.in_term, part.run);
+    return;
   }
-  const auto number = append(at, payload_of(id, bytes), false, what);
-  if (number)
-    after(at);
-  return number;
-}
-
-// What the log asks of the producer next: behind all that are duplicates to it.
-std::uint64_t real_member::next_sequence(std::uint64_t producer) {
-  const auto elapsed_ns = storage::elapsed_ns(*process_->environment.clock);
-  const auto judged = [&](std::uint64_t sequence) {
-    return appender_->judge({producer, 1, sequence}, elapsed_ns).verdict;
-  };
-  std::uint64_t known = 0;
-  std::uint64_t end = 1;
-  for (; judged(end) == storage::producer_verdict::duplicate; end *= 2)
-    known = end;
-  while (known + 1 < end) {
-    const auto middle = known + (end - known) / 2;
-    (judged(middle) == storage::producer_verdict::duplicate ? known : end) = middle;
+  for (const auto& each : part.run.batches) {
+    const auto ack = std::ranges::find(acks, each.header.number, &actors::pending_ack::batch);
+    place(each, each.header.has(storage::batch_flag::control) ? 0 : ack->to.ticket);
   }
-  LANCE_CHECK(judged(end) == storage::producer_verdict::fresh, producer, end);
-  return end;
+  note_acknowledged(core());
+  for (const auto& each : acks)
+    unanswered_[each.to.ticket] = {leads_in_, each.batch};
 }
 
-std::optional<batch_number> real_member::append(moment at, byte_view payload, bool control,
-                                                const model_batch& what) {
-  storage::append_request request;
-  request.payload = {&payload, 1};
-  request.payload_crc = wire::checksum(request.payload_sum, payload);
-  request.flags = control ? storage::batch_flag::control : std::uint16_t{0};
-  request.record_count = control ? 0 : 1;
-  request.wall_ns = process_->environment.clock->wall_ns();
-  request.elapsed_ns = storage::elapsed_ns(*process_->environment.clock);
-  if (what.producer != 0) {
-    request.producer_id = what.producer;
-    request.producer_epoch = 1;
-    request.producer_sequence = what.sequence;
-  }
-  if (what.deletes_before)
-    request.producer_sequence = what.deletes_before->value;
-  auto sealed = appender_->append(request);
-  if (!sealed) {
-    (void)appender_->release_idle();
-    if (!process_->machine.append_pool->can_take(1))
-      process_->environment.cache->shrink_to(0);
-    sealed = appender_->append(request);
-  }
-  if (!sealed)
-    return std::nullopt;
-  const auto number = sealed->header.number;
-  registry_.placed(number, what, unshared);
-  (void)registry_.holds(number, what.in_term, sealed->header.header_crc);
-  if (process_->random.below(3) == 0) // its turn goes on, and may take many
-    process_->timers.after(process_->random.below(3 * ms_in_ns), [this] { how_.wake(); });
-  else
-    hand_in(at);
-  return number;
+void real_member::place(const storage::sealed_batch& batch, std::uint64_t id) {
+  const auto& header = batch.header;
+  auto what = id != 0 ? unplaced_.at(id)
+                      : model_batch{term{}, 0, control_.members, 0, 0, 0, control_.deletes_before};
+  what.in_term = leads_in_;
+  registry_.placed(header.number, what, unshared);
+  (void)registry_.holds(header.number, leads_in_, header.header_crc);
+  if (unplaced_.erase(id) > 0)
+    how_.placed(header.number, id);
+  advance(*appends_, batch);
 }
 
-// What another thread appended comes over, perhaps when somebody else leads.
-void real_member::hand_in(moment at) {
-  while (appender_ && appender_->collect(run_)) {
-    taken_.push_back({leads_in_, {}});
-    std::swap(taken_.back().run, run_);
-  }
-  while (!taken_.empty()) {
-    auto one = std::move(taken_.front());
-    taken_.pop_front();
-    replica_->submit(at, one.in_term, one.run);
-  }
+void real_member::segment_ended(const actors::segment_ended& what) {
+  if (appends_ && what.in_term == leads_in_ && what.segment == appends_->segment)
+    appends_->in_segment = false;
 }
 
-void real_member::lead(replica&, const storage::append_start& start, term in_term) {
-  appender_ = std::make_unique<storage::appender>(
-      start, process_->machine.chosen, *process_->machine.append_pool,
-      storage::stamp_identity{self_, 1}, &process_->arena);
-  appender_->set_term(in_term);
-  leads_in_ = in_term;
-  taken_.clear(); // Ingestion's messages keep their order, so no older run comes from now on.
-  late_.clear();
-}
-
-void real_member::append_control(replica&, const control_batch& what) {
-  controls_.push_back(what);
-}
-
-void real_member::granted(replica&, const storage::append_grant& grant) {
-  if (appender_)
-    appender_->set_grant(grant);
-}
-
-// Ingestion may have sent runs that arrive only when the replica follows, or has reopened its log.
-void real_member::follow(replica& who) {
-  while (appender_ && appender_->collect(run_)) {
-    late_.push_back({leads_in_, {}});
-    std::swap(late_.back().run, run_);
-    process_->timers.after(process_->random.below(30 * ms_in_ns), [this] {
-      for (; !late_.empty(); late_.pop_front())
-        taken_.push_back(std::move(late_.front()));
-      how_.wake();
-    });
-  }
-  if (appender_ && who.log() != nullptr)
-    judge_continuation(*who.log());
-  appender_.reset();
-  controls_.clear();
+// The checker of replication tests the ends that Raft lets the shard acknowledge.
+void real_member::answered(const actors::ingest_outcome& what) {
+  unplaced_.erase(what.ticket);
+  const auto awaited = unanswered_.extract(what.ticket);
+  if (what.done &&
+      (!awaited || awaited.mapped().second >= acknowledged_ends_[awaited.mapped().first]))
+    registry_.report("the shard acknowledges only what Raft allows",
+                     "node " + std::to_string(self_.value) + " acknowledges the batch with id " +
+                         std::to_string(what.ticket));
 }
 
 // A log that has got every batch of ingestion must continue as ingestion's appender would.
 void real_member::judge_continuation(const storage::log& log) {
   const auto found = log.continuation();
-  const auto wanted = appender_->hand_over();
+  const auto& wanted = *appends_;
   if (!found || found->next_number != wanted.next_number)
     return;
   const auto place_of = [](const storage::append_start& start) {
@@ -455,74 +262,101 @@ void real_member::judge_continuation(const storage::log& log) {
                          std::to_string(wanted.next_number.value) + " than its appender");
 }
 
-// Readers may need a moment.
-bool real_member::let_go(replica&, storage::log&) {
-  if (process_->random.below(4) != 0)
-    return true;
-  how_.wake();
-  return false;
+// -- between the replica and the shard -----------------------------------------------------------
+
+replica_owner& real_member::observe(replica_owner& owner) {
+  owner_ = &owner;
+  replica_ = nullptr;
+  known_core_ = nullptr;
+  if (node_.disk.dead())
+    return *this;
+  if (node_.disk.exists(storage::layout::join(hosted().directory, storage::layout::deferred_name)))
+    registry_.report("acknowledged stays", "replayed batches do not fit their segment");
+  judge_state_file();
+  return *this;
 }
 
-// -- the rest of a storage actor
-// --------------------------------------------------------------------
-
-// One file for all logs of the node, written beside the thread.
-void real_member::persist(replica&, const vote_record& row) {
-  auto& process = *process_;
-  process.timers.after(process.random.between(50 * us_in_ns, 3 * ms_in_ns), [this, row, &process] {
-    const storage::vote_row written{row.log, row.current, row.vote};
-    const auto saved = process.votes->save({&written, 1});
-    if (process.machine.disk.dead())
-      return;
-    if (saved) {
-      disk.current = row.current;
-      disk.vote = row.vote;
-    }
-    if (!pass(deed::persisted))
-      process.machine.disk.die();
-    replica_->persisted(row, saved);
-    how_.wake();
-  });
+void real_member::may_die(deed done) {
+  if (!pass(done))
+    node_.disk.die();
 }
 
-std::optional<read_permit> real_member::permit_fetch(replica&, const fetch_request& what) {
-  if (process_->random.below(8) != 0)
-    return read_permit{};
-  defer(what.to);
-  return std::nullopt;
+void real_member::vote_saved(const actors::vote_saved& what) {
+  if (what.done) {
+    disk.current = what.row.current;
+    disk.vote = what.row.vote;
+  }
+  may_die(deed::persisted);
 }
 
-void real_member::defer(node_id follower) {
-  deferred_.insert(follower);
-  process_->timers.after(process_->random.between(1, 10) * ms_in_ns, [this] { how_.wake(); });
+void real_member::turn_ended() {
+  if (settled())
+    look_at_log(*replica_);
+}
+
+void real_member::lead(replica& who, const storage::append_start& start, term in_term) {
+  appends_ = start;
+  leads_in_ = in_term;
+  acknowledged_ends_[in_term] = std::min(acknowledged_ends_[in_term], start.next_number);
+  owner_->lead(who, start, in_term);
+}
+
+void real_member::append_control(replica& who, const control_batch& what) {
+  control_ = what;
+  owner_->append_control(who, what);
+}
+
+// An only replica whose disk fails acknowledges its durable batches without another output.
+void real_member::progressed(replica& who, const storage::log_progress& what) {
+  if (what.failed && who.core().leads_alone())
+    acknowledged_ends_[leads_in_] = std::max(acknowledged_ends_[leads_in_], what.durable_next);
+  owner_->progressed(who, what);
+}
+
+void real_member::follow(replica& who) {
+  if (appends_ && who.log() != nullptr && !node_.disk.dead())
+    judge_continuation(*who.log());
+  appends_.reset();
+  owner_->follow(who);
 }
 
 void real_member::send(replica& who, const message& what, std::span<const byte_view> beside) {
-  look_at_log(who);
-  if (dying_ || process_->machine.disk.dead())
-    return;
-  letter made{what, {}, {}};
-  for (const auto& piece : beside)
-    made.beside.insert(made.beside.end(), piece.begin(), piece.end());
-  how_.send(std::move(made));
-  if (!pass(deed::sent))
-    process_->machine.disk.die();
+  if (!node_.disk.dead()) {
+    look_at_log(who);
+    how_.says(what);
+    may_die(deed::sent);
+  }
+  owner_->send(who, what, beside);
 }
 
 void real_member::told(replica& who, const raft_output& out) {
-  if (process_->machine.disk.dead())
-    return;
-  look_at_log(who);
-  how_.saw(out);
-  if (!pass(deed::told))
-    process_->machine.disk.die();
+  if (!node_.disk.dead()) {
+    look_at_log(who);
+    how_.saw(out);
+    may_die(deed::told);
+  }
+  note_acknowledged(who.core());
+  owner_->told(who, out);
+}
+
+// The mode of the topic may change between two outputs.
+void real_member::note_acknowledged(const raft& group) {
+  if (const auto acks = group.acks()) {
+    auto& end = acknowledged_ends_[group.current_term()];
+    end = std::max(end, acks->end(hosted().config.group.mode));
+  }
 }
 
 void real_member::opened(replica& who) {
-  if (std::exchange(known_core_, &who.core()) != &who.core())
+  owner_->opened(who);
+  if (std::exchange(replica_, &who) == nullptr)
+    disk.current = who.core().current_term();
+  if (std::exchange(known_core_, &who.core()) != &who.core()) {
+    who.set_has_readers(has_readers());
     how_.started_over();
+  }
   auto* log = who.log();
-  auto& door = process_->machine.disk;
+  auto& door = node_.disk;
   if (log == nullptr && !door.dead() && logs_to_replay(door).contains(log_))
     registry_.report("closed logs are not replayed", "a replay would revive batches of log " +
                                                          std::to_string(log_.value) +
@@ -550,7 +384,7 @@ void real_member::opened(replica& who) {
 // What became of the log since the last look.
 void real_member::look_at_log(replica& who) {
   auto* log = who.log();
-  if (log == nullptr || process_->machine.disk.dead())
+  if (log == nullptr || node_.disk.dead())
     return;
   const auto& terms = who.core().log().terms;
   while (disk.end() < terms.end()) {
@@ -566,16 +400,17 @@ void real_member::look_at_log(replica& who) {
                        disk.batches.begin() +
                            static_cast<std::ptrdiff_t>(start.value - disk.start.value));
     disk.start = start;
+    was_trimmed_ = true;
   }
 }
 
 bool real_member::note_cut() {
-  const auto& wal = process_->wal;
-  if (!wal)
+  const auto* wal = node_.process->shard().environment.wal;
+  if (wal == nullptr)
     return false;
-  const auto written = wal->written_bytes();
+  const auto written = node_.wal_bytes();
   const auto before = std::exchange(cut_at_bytes_, written);
-  return before && *before < written && written - *before < wal->wal().ring_bytes();
+  return before && *before < written && written - *before < wal->ring_bytes();
 }
 
 std::map<std::uint64_t, std::vector<std::byte>> real_member::segments() {
@@ -583,8 +418,8 @@ std::map<std::uint64_t, std::vector<std::byte>> real_member::segments() {
   auto* log = replica_->log();
   for (std::size_t at = 0; log != nullptr && at < log->segment_count(); ++at) {
     const auto& facts = log->segment_at(at);
-    for (const auto& name : process_->machine.disk.files()) {
-      const auto prefix = policy_.directory + '/';
+    for (const auto& name : node_.disk.files()) {
+      const auto prefix = hosted().directory + '/';
       if (!name.starts_with(prefix))
         continue;
       const auto parsed = storage::layout::parse(name.substr(prefix.size()));
@@ -592,7 +427,7 @@ std::map<std::uint64_t, std::vector<std::byte>> real_member::segments() {
            parsed.kind != storage::layout::file_kind::closed_segment) ||
           parsed.segment != facts.id)
         continue;
-      auto bytes = process_->machine.disk.content(name);
+      auto bytes = node_.disk.content(name);
       bytes.resize(facts.file_bytes);
       found[facts.id.first.value] = std::move(bytes);
     }

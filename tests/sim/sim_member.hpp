@@ -1,7 +1,6 @@
 // One member of a replicated log in a simulated cluster, as the world and the checkers see it: what
 // its process does when it is given something, and what its disk holds. Two forms: model_member,
-// whose log is as simple as can be, and real_member, whose log is storage's, carried by the
-// product's own cluster/replica/replica.
+// whose log is as simple as can be, and real_member, whose log is in the server's own shard.
 #pragma once
 
 #include <functional>
@@ -63,8 +62,10 @@ class sim_member {
     std::function<void(const cluster::raft_output&)> saw = [](const auto&) {};
     /// The process goes on with a new core.
     std::function<void()> started_over = [] {};
-    /// Something completed that a settle() would go on with.
-    std::function<void()> wake = [] {};
+    /// A real member hands a message to its shard, which sends it later.
+    std::function<void(const cluster::message&)> says{};
+    /// The shard of a real member has given the batch with this id its place.
+    std::function<void(batch_number, std::uint64_t)> placed{};
   };
 
   sim_member(node_id self, log_id log, const cluster::raft_options& chosen, hooks how)
@@ -89,24 +90,15 @@ class sim_member {
   // -- inputs ----------------------------------------------------------------------------------
   virtual void tick(cluster::moment at) = 0;
   /// Until then tick() may be left out.
-  [[nodiscard]] virtual std::uint64_t due_ns() const { return core().due_ns(); }
-  virtual void settle(cluster::moment at) = 0;
-  virtual void receive(cluster::moment at, const letter& what) = 0;
-  /// May propose() take one now?
+  [[nodiscard]] std::uint64_t due_ns() const { return core().due_ns(); }
+  /// Does it take a batch now?
   [[nodiscard]] virtual bool accepting() const = 0;
-  /// Appends one batch of a client; nothing when it cannot.
-  virtual std::optional<batch_number> propose(cluster::moment at, std::uint64_t id,
-                                              std::uint64_t bytes) = 0;
   virtual result<> change(cluster::moment at, cluster::membership_step step, node_id node) = 0;
   virtual result<> transfer(cluster::moment at, node_id to) = 0;
   virtual result<> read(cluster::moment at, std::uint64_t token) = 0;
   virtual void set_fit(cluster::moment at, bool fit) = 0;
-  virtual void unlinked(cluster::moment at, node_id node) = 0;
-  virtual void linked(cluster::moment at, node_id node) = 0;
   /// Batches below may go; whether some do.
   virtual bool trim(cluster::moment at, batch_number start) = 0;
-  /// An orderly end; whether it has come. Asked for until it has.
-  virtual bool end(cluster::moment) { return true; }
 
   [[nodiscard]] node_id self() const noexcept { return self_; }
   [[nodiscard]] log_id log() const noexcept { return log_; }

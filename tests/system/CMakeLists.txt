@@ -190,6 +190,7 @@ lance_system_test("retention, defaults and segments" SCRIPT storage/retention_te
   ARGS Defaults DefaultSize Recycled NotRecycled Interval SegmentBySegment Unlimited)
 lance_system_test("retention waits for groups" SCRIPT storage/keep_for_test.py
   ARGS OneNode ThreeNodes)
+lance_system_test("retention.bytes as a lower bound" SCRIPT storage/retention_rule_test.py)
 lance_system_test("retention set by mistake" SCRIPT storage/retention_test.py
   ARGS Slip SlipInCluster)
 lance_system_test("retention set by mistake, and taken back" SCRIPT storage/retention_test.py
@@ -202,7 +203,14 @@ lance_system_test("tiered storage, deletion and replicas" SCRIPT tiering/remote_
   ARGS OneNode ThreeNodes)
 lance_system_test("tiered storage, faults of the store" SCRIPT tiering/remote_faults_test.py)
 lance_system_test("tiered storage, restore and adoption" SCRIPT tiering/remote_restore_test.py)
+lance_system_test("tiered storage, rewinds and lost partitions" SCRIPT tiering/remote_recovery_test.py)
+lance_system_test("tiered storage, uploads of lost partitions" SCRIPT tiering/lost_uploads_test.py)
 lance_system_test("tiered storage, copy lag and a low disk" SCRIPT tiering/remote_lag_test.py)
+lance_system_test("tiered storage, changed settings" SCRIPT tiering/remote_settings_test.py
+  ARGS LowFollower Compaction)
+lance_system_test("tiered storage, a refused leader" SCRIPT tiering/remote_settings_test.py
+  ARGS RefusedLeader)
+lance_system_test("tiered storage, audits and another store" SCRIPT tiering/remote_audit_test.py)
 
 lance_system_test("Kafka's transactions, requests" SCRIPT transactions/transaction_requests_test.py)
 lance_system_test("Kafka's transactions, writes" SCRIPT transactions/transaction_writes_test.py)

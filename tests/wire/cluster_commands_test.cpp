@@ -211,6 +211,17 @@ TEST_CASE("a report of logs has its golden bytes") {
   CHECK(decode_report_logs(encode(damaged)) == damaged);
 }
 
+TEST_CASE("ReportLogs: uploaded ends follow the starts, and only if there is one") {
+  logs_report report{.node = node_id{2}, .starts = {{log_id{7}}}};
+  const auto released = "02000000000000000100000007000000" + std::string(32, '0');
+  const std::string end = "05000000000000000900000000000000";
+  CHECK(encode(report) == from_hex(released));
+  report.starts[0].uploaded = {batch_number{5}, record_number{9}};
+  CHECK(encode(report) == from_hex(released + "01000000" + end));
+  CHECK(decode_report_logs(encode(report)) == report);
+  CHECK_FALSE(decode_report_logs(from_hex(released + "02000000" + end + end)));
+}
+
 TEST_CASE("a report fits exactly, and within its bounds") {
   const auto golden = encode(golden_report());
   for (std::size_t size = 0; size < golden.size(); ++size)

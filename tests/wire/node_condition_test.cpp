@@ -74,6 +74,7 @@ TEST_CASE("node condition: an overloaded node with all its troubles fits the fra
                                             ~std::uint32_t{0}};
   condition.elections_repeat = true;
   condition.lacks_cpu = true;
+  condition.reads_bucket = false;
   CHECK(encode(condition).size() <= peer_greeting_bytes_max);
   CHECK(decoded(encode(condition)) == condition);
 }

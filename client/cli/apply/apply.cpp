@@ -18,10 +18,12 @@
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/acl_warning.hpp"
 #include "client/cli/output/retention_notice.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/released_formats.hpp"
 #include "runtime/saved_text.hpp"
 #include "runtime/scram.hpp"
 #include "runtime/user_file.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::client::cli {
 
@@ -127,9 +129,28 @@ class apply_run {
   }
 
  private:
+  // Below the format level of retention rules every size is an upper limit, and `auto` is refused.
+  outcome<> fit_automatic_rules() {
+    const wire::topic_setting automatic{std::string{wire::retention_rule_setting},
+                                        std::string{wire::automatic_rule}};
+    if (std::ranges::none_of(wanted_.topics, [&](const auto& each) {
+          return std::ranges::count(each.second.policy.settings, automatic) > 0;
+        }))
+      return {};
+    const auto status = server_.cluster_status();
+    if (!status)
+      return tl::unexpected{status.error()};
+    if (status->formats < runtime::retention_rule_level)
+      for (auto& [name, topic] : wanted_.topics)
+        std::erase(topic.policy.settings, automatic);
+    return {};
+  }
+
   outcome<> read_cluster() {
     auto topics =
         read_stored_topics(shared_.connection(), wanted_, prune_.contains("topics"), current_);
+    if (topics)
+      topics = fit_automatic_rules();
     // A file with topics alone needs no right on the cluster.
     const bool only_topics = wanted_.users.empty() && wanted_.acls.empty() &&
                              wanted_.rules.empty() && wanted_.quotas.empty() &&

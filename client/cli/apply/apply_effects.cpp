@@ -12,6 +12,7 @@
 #include "cluster/security/acl_table.hpp"
 #include "wire/identity.hpp"
 #include "wire/known_settings.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::client::cli {
 
@@ -59,6 +60,8 @@ std::string fields_left_over(const wire::topic_policy& entry, wire::topic_policy
                                    .mode = usual.mode ? usual.mode : topic.mode,
                                    .durability = durability::fsync},
                                   entry);
+  if (wire::value_of(entry.settings, wire::retention_rule_setting) == wire::automatic_rule)
+    wire::set(topic.settings, wire::retention_rule_setting, wire::automatic_rule); // Any rule fits.
   // Without `delete` in its policy a topic has no limits to compare, and the policy is named.
   const bool compares_limits = wire::has_retention(topic.settings);
   const auto expected = effective_fields(fresh);

@@ -12,6 +12,7 @@
 #include "wire/compaction_settings.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::client::cli {
 
@@ -34,6 +35,22 @@ std::vector<std::string> field_changes(const std::optional<manifest_fields>& bef
   return details;
 }
 
+// A size and its rule are sent together, because a size alone is an upper limit. The rule `auto`
+// changes nothing while the size stays the same.
+void plan_retention_rule(const wire::topic_policy& wanted, const wire::topic_policy& current,
+                         wire::topic_policy& change) {
+  constexpr auto name = wire::retention_rule_setting;
+  auto rule = wire::value_of(wanted.settings, name);
+  if (rule == wire::automatic_rule) {
+    std::erase_if(change.settings, [&](const auto& each) { return each.name == name; });
+    if (wire::names_retention_rule(current.settings))
+      rule = wire::value_of(current.settings, name);
+  }
+  if (change.max_bytes.value_or(0) != 0 &&
+      (!rule.empty() || wire::keeps_at_least(current.settings)))
+    wire::set(change.settings, name, rule);
+}
+
 wire::topic_policy policy_change_for(const wire::topic_policy& wanted,
                                      const wire::topic_policy& current, bool prune_settings) {
   wire::topic_policy change;
@@ -51,6 +68,7 @@ wire::topic_policy policy_change_for(const wire::topic_policy& wanted,
     if (prune_settings && !implied && wire::value_of(wanted.settings, each.name).empty())
       wire::set(change.settings, each.name, {});
   }
+  plan_retention_rule(wanted, current, change);
   // A new cleanup.policy with `compact` switches compaction on, unless the request says otherwise.
   if (wanted.compact != current.compact.value_or(false) || wire::is_compacted(change.settings))
     change.compact = wanted.compact;
@@ -72,9 +90,14 @@ std::string loss_by(const wire::topic_policy& change, const wire::topic_policy& 
   const auto add = [&](const char* what) {
     loss += (loss.empty() ? "" : ", ") + std::string{what};
   };
+  const bool has_stricter_rule =
+      (change.max_bytes ? change.max_bytes : current.max_bytes) != 0U &&
+      wire::keeps_at_least(current.settings) &&
+      (!wire::keeps_at_least(settings) ||
+       wire::own_segment_bytes(settings) < wire::own_segment_bytes(current.settings));
   if (wire::has_retention(settings) &&
       (!wire::has_retention(current.settings) || shrinks(change.max_bytes, current.max_bytes) ||
-       shrinks(change.max_age_secs, current.max_age_secs)))
+       shrinks(change.max_age_secs, current.max_age_secs) || has_stricter_rule))
     add("records beyond the new retention");
   if (wire::has_retention(settings) &&
       wire::releases_group(wire::kept_groups(current.settings), wire::kept_groups(settings)))

@@ -16,6 +16,7 @@
 #include "runtime/nearest.hpp"
 #include "runtime/saved_text.hpp"
 #include "wire/known_settings.hpp"
+#include "wire/retention_rule.hpp"
 #include "wire/topic_names.hpp"
 
 namespace lance::client::cli {
@@ -194,12 +195,21 @@ void read_topic_settings(entry_reader& entry, const toml::table& table, const st
       limit = wire::retention_limit_of(name, *value);
       if (!limit)
         entry.reject(node, name + " has to be a number; -1 means no limit");
+      if (!is_age && limit > 1U)
+        wire::set(policy.settings, name, *value); // for take_kafka_size()
     } else if (!wire::value_of(policy.settings, name).empty()) {
       entry.reject(node, "setting '" + name + "' occurs twice");
     } else {
       wire::set(policy.settings, name, *value);
     }
   }
+}
+
+// A size under Kafka's name gets the rule that it would get from a Kafka client.
+void take_kafka_size(wire::topic_settings& settings) {
+  const auto is_size = [](const auto& each) { return each.name == wire::retention_bytes_setting; };
+  if (std::erase_if(settings, is_size) > 0 && !wire::names_retention_rule(settings))
+    wire::set(settings, wire::retention_rule_setting, wire::automatic_rule);
 }
 
 // A number without a unit is refused, because Kafka's users would mean milliseconds.
@@ -230,6 +240,7 @@ void read_topic_entry(entry_reader& entry, manifest& into) {
     read_topic_settings(entry, *settings->as_table(), {}, policy);
   else if (settings != nullptr)
     entry.reject(*settings, "settings has to be a table, such as { cleanup.policy = \"compact\" }");
+  take_kafka_size(policy.settings);
   if (policy.compact.value_or(false) && !wire::is_compacted(policy.settings) &&
       std::ranges::count(policy.settings, "cleanup.policy", &wire::topic_setting::name) > 0)
     entry.reject("compact", "compact = true needs a cleanup.policy with compact, or none");

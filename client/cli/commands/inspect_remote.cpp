@@ -18,7 +18,8 @@ namespace {
 
 void print_remote_repair(context& shared, const std::string& path,
                          const storage::remote_repair& plan, bool done) {
-  const auto first = plan.rows.empty() ? plan.border.record : plan.rows.front().facts.first_record;
+  const auto first =
+      plan.entries.empty() ? plan.border.record : plan.entries.front().facts.first_record;
   auto lost = nlohmann::ordered_json::array();
   std::string text;
   for (const auto& each : plan.lost) {
@@ -27,12 +28,13 @@ void print_remote_repair(context& shared, const std::string& path,
             std::to_string(each.to.record.value) + " are lost\n";
   }
   text += path + (done ? ": " : ": would be ") + "written with " +
-          std::to_string(plan.rows.size()) + " segments of the bucket; the partition begins with " +
-          "record " + std::to_string(first.value) + "\n";
+          std::to_string(plan.entries.size()) +
+          " segments of the bucket; the partition begins with " + "record " +
+          std::to_string(first.value) + "\n";
   const nlohmann::ordered_json report{{"path", path},
                                       {"needed", "list"},
                                       {"done", done},
-                                      {"kept_segments", plan.rows.size()},
+                                      {"kept_segments", plan.entries.size()},
                                       {"first_record", first.value},
                                       {"lost", lost}};
   shared.io.out.put(shared.json ? json_text(report) + "\n" : text);
@@ -44,7 +46,7 @@ exit_code verify_remote_lists(context& shared, storage::disk& files, const std::
   const auto own = log_of_remote_list(path);
   auto code = exit_code::done;
   for (const auto& log : own.empty() ? compacted_logs_at(path) : std::set{own}) {
-    const auto name = storage::remote_list_path(log);
+    const auto name = storage::remote::manifest_path(log);
     const auto plan = storage::plan_remote_repair(files, log);
     if (!plan && plan.error().code != errc::corrupt)
       return disk_trouble(shared, name, plan.error());
@@ -54,9 +56,10 @@ exit_code verify_remote_lists(context& shared, storage::disk& files, const std::
     const nlohmann::ordered_json report{{"path", name}, {"state", "damaged"}, {"problem", problem}};
     shared.io.out.put((shared.json ? json_text(report) : "damaged  " + name + "; " + problem) +
                       "\n");
-    shared.complain("a remote part is damaged; put its list back, or accept the loss of its "
-                    "missing rows with: " +
-                    runtime::lnc_command("segment repair", storage::remote_directory(log)));
+    shared.complain(
+        "a remote part is damaged; put its list back, or accept the loss of its "
+        "missing rows with: " +
+        runtime::lnc_command("segment repair", storage::remote::manifest_directory(log)));
     code = exit_code::damaged;
   }
   return code;
@@ -65,22 +68,24 @@ exit_code verify_remote_lists(context& shared, storage::disk& files, const std::
 // A topic or a data directory may have the name `remote`, too, but does not lie in a log.
 std::string log_of_remote_list(const std::string& path) {
   auto folder = normal_path(path);
-  if (storage::layout::last_part(folder) == storage::remote_list_name)
+  if (storage::layout::last_part(folder) == storage::remote::manifest_name)
     folder = storage::layout::parent(folder);
   const auto log = storage::layout::parent(folder);
-  if (folder != storage::remote_directory(log))
+  if (folder != storage::remote::manifest_directory(log))
     return {};
   std::error_code ignored;
-  const bool in_log = std::filesystem::is_regular_file(storage::remote_list_path(log), ignored) ||
-                      exists(storage::layout::join(log, storage::layout::log_start_name));
+  const bool in_log =
+      std::filesystem::is_regular_file(storage::remote::manifest_path(log), ignored) ||
+      exists(storage::layout::join(log, storage::layout::log_start_name));
   return in_log ? log : std::string{};
 }
 
 exit_code repair_remote_list(context& shared, storage::disk& files, const std::string& directory,
                              const std::string& from, bool dry_run) {
-  const auto path = storage::remote_list_path(directory);
+  const auto path = storage::remote::manifest_path(directory);
   const auto restored = from.empty() ? from : log_of_remote_list(from);
-  if (!from.empty() && (restored.empty() || !files.exists(storage::remote_list_path(restored))))
+  if (!from.empty() &&
+      (restored.empty() || !files.exists(storage::remote::manifest_path(restored))))
     return shared.wrong_usage("segment repair: --from " + from +
                               " is not a partition's directory 'remote' with a list");
   const auto plan = storage::plan_remote_repair(files, directory, restored);
@@ -100,8 +105,8 @@ exit_code repair_remote_list(context& shared, storage::disk& files, const std::s
     return exit_code::done;
   }
   if (!dry_run)
-    if (const auto written =
-            storage::write_remote_list(files, directory, plan->log, plan->rows, plan->border);
+    if (const auto written = storage::remote::write_manifest(files, directory, plan->log,
+                                                             plan->entries, plan->border);
         !written)
       return disk_trouble(shared, path, written.error());
   print_remote_repair(shared, path, *plan, !dry_run);

@@ -8,7 +8,7 @@
 
 namespace lance::client::cli {
 
-/// Verifies each row of the remote lists at or below `path`, and reports the damaged lists.
+/// Verifies each row of the manifests at or below `path`, and reports the damaged lists.
 [[nodiscard]] exit_code verify_remote_lists(context& shared, storage::disk& files,
                                             const std::string& path);
 

@@ -14,7 +14,7 @@
 #include "storage/format/layout.hpp"
 #include "storage/integrity/compacted_check.hpp"
 #include "storage/recovery/repair.hpp"
-#include "storage/remote/remote_list.hpp"
+#include "storage/remote/manifest.hpp"
 
 namespace lance::client::cli {
 
@@ -132,7 +132,7 @@ exit_code repair_remote_part(context& shared, const std::string& log, const std:
                              bool dry_run) {
   const auto door = storage::make_posix_disk({.owner_of_directory = true});
   std::unique_ptr<storage::file_lock> held;
-  return lock_data_dir(*door, storage::remote_directory(log), held)
+  return lock_data_dir(*door, storage::remote::manifest_directory(log), held)
              ? repair_remote_list(shared, *door, log, from, dry_run)
              : broker_runs(shared, log);
 }

@@ -6,6 +6,7 @@
 
 #include "client/admin/remote_reports.hpp"
 #include "client/cli/commands/commands.hpp"
+#include "client/cli/commands/remote_recovery.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/remote_text.hpp"
@@ -65,6 +66,11 @@ std::string adoption_plan(const wire::bucket_changed& plan) {
                : previous == plan.cluster ? " belongs to this cluster, or to a copy of it"
                                           : " belongs to the cluster " + previous) +
               ", and has " + show_count(plan.folders, "folder") + " of logs";
+  if (plan.later_objects > 0)
+    text += std::string{"; this cluster lacks "} + (plan.has_more ? "at least " : "") +
+            show_count(plan.later_objects, "segment") +
+            " beyond its restored partitions: if the previous cluster has run since the restore, "
+            "restore again instead";
   if (plan.other_state_ms == 0)
     return text;
   const auto then_s = plan.other_state_ms / 1000;
@@ -97,13 +103,16 @@ bool confirms_adoption(const context& shared, const wire::bucket_changed& plan, 
 exit_code run_bucket_change(context& shared, const remote_options& options,
                             wire::bucket_action action) {
   const bool adopts = action == wire::bucket_action::adopt;
-  const auto ask = [&](bool dry_run) {
+  const auto ask = [&](bool dry_run, bool no_remote_segments = false) {
     admin server{shared.connection()};
-    return change_bucket(server, {action, dry_run});
+    return change_bucket(server, {action, dry_run, no_remote_segments});
   };
   const auto plan = ask(true);
   if (!plan)
     return shared.give_up(plan.error());
+  if (plan->is_empty)
+    if (const auto checked = require_no_remote_segments(shared.connection()); !checked)
+      return shared.give_up(checked.error());
   const bool nothing = !adopts && plan->kept_folders + plan->objects + plan->other_states == 0;
   if (options.dry_run || nothing) {
     shared.answer(wire::encode(*plan),
@@ -115,9 +124,12 @@ exit_code run_bucket_change(context& shared, const remote_options& options,
   if (adopts ? !confirms_adoption(shared, *plan, options.yes)
              : !shared.confirmed(printable_in_line(given_up_objects(*plan)), options.yes))
     return exit_code::failed;
-  const auto done = ask(false);
+  const auto done = ask(false, plan->is_empty);
   if (!done)
     return shared.give_up(done.error());
+  if (done->unconditional)
+    shared.complain("warning: the store rejects conditional writes, so a concurrent adoption can "
+                    "replace this one: check lnc remote status");
   if (adopts && done->kept_folders > 0)
     shared.notice("objects of no partition stay in " + show_count(done->kept_folders, "folder") +
                   ": see lnc remote give-up --dry-run");
@@ -161,6 +173,7 @@ void add_remote(CLI::App& app, context& shared) {
   add_bucket_change(
       *remote->add_subcommand("give-up", "delete the objects that a restore or adoption has kept"),
       shared, wire::bucket_action::give_up);
+  add_remote_recovery(*remote, shared);
 }
 
 } // namespace lance::client::cli

@@ -16,7 +16,7 @@ namespace lance::client::cli {
 namespace {
 
 // Texts that say where a node listens and stores, or that are one of a few words.
-constexpr std::array<std::string_view, 26> plain_settings{
+constexpr std::array<std::string_view, 27> plain_settings{
     "node.data_dir",     "node.ready_file",    "network.bind",
     "network.peer_bind", "network.advertised", "network.nic_pci_addr",
     "http.bind",         "metrics.bind",       "io.backend",
@@ -25,7 +25,7 @@ constexpr std::array<std::string_view, 26> plain_settings{
     "cluster.id",        "cluster.rack",       "log.level",
     "log.format",        "kafka.bind",         "kafka.alone",
     "auth.principals",   "remote.url",         "remote.endpoint",
-    "remote.region",     "remote.credentials"};
+    "remote.region",     "remote.credentials", "remote.server_side_encryption"};
 
 // The support file shows the values of these keys of [[auth.issuer]], which hold no secret.
 constexpr std::array<std::string_view, 5> plain_issuer_keys{"audience", "audience_claim",
@@ -134,7 +134,7 @@ constexpr std::array<std::string_view, 99> plain_fields{"address",
                                                         "what"};
 
 // Events whose reason is a sentence of the node or the system, without the text of a file.
-constexpr std::array<std::string_view, 18> plain_reasons{"certificate_out_of_date",
+constexpr std::array<std::string_view, 19> plain_reasons{"certificate_out_of_date",
                                                          "certificates_not_reloaded",
                                                          "data_directory_lost",
                                                          "io_uring_not_used",
@@ -147,6 +147,7 @@ constexpr std::array<std::string_view, 18> plain_reasons{"certificate_out_of_dat
                                                          "peer_refused",
                                                          "refused_by_peer",
                                                          "remote_read_failed",
+                                                         "remote_request_failed",
                                                          "replica_reset",
                                                          "replica_unusable",
                                                          "tee_records_missed",

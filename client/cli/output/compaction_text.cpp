@@ -24,7 +24,8 @@ std::string compaction_state_text(const wire::compaction_status& status) {
       "waits for a replica that is catching up",
       "blocked: the disk has no space for an output file",
       "blocked: a batch is corrupted; see lnc cluster health",
-      "blocked: the last pass failed; see the server's log"};
+      "blocked: the last pass failed; see the server's log",
+      "waits until the records that are only in the bucket are deleted; see lnc cluster health"};
   static_assert(texts.size() == words_of(wire::compaction_state{}).size());
   if (!status.state)
     return "in a state that this version of lnc does not know";

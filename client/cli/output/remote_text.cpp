@@ -30,13 +30,37 @@ void add_bucket_facts(fact_lines& to, const std::vector<wire::remote_report>& re
     kept = std::max(kept, each.kept_folders);
     state_age_ms = std::max(state_age_ms, each.state_age_ms);
   }
-  to.add("bucket", best->url + (best->endpoint.empty() ? "" : " at " + best->endpoint));
+  to.add("bucket", bucket_address(*best));
   to.add("owner", best->owner.empty() ? "-" : best->owner);
   to.add("history", best->history);
   to.add("remote parts", show_bytes(bytes));
   to.add("stored state", state_age_ms ? show_remote_age(*state_age_ms) + " old" : "-");
   if (kept > 0)
     to.add("kept", show_count(kept, "folder") + ", until lnc remote give-up");
+}
+
+std::string show_listing(const wire::remote_report& report) {
+  if (report.unlisted_replicas > 0)
+    return std::to_string(report.unlisted_replicas) + " pending";
+  return report.listing_age_ms ? show_remote_age(*report.listing_age_ms) + " ago" : "-";
+}
+
+void add_different_addresses(fact_lines& to, const std::vector<remote_node_report>& nodes) {
+  const remote_node_report* first = nullptr;
+  std::string address;
+  for (const auto& each : nodes) {
+    if (!each.report || each.report->url.empty())
+      continue;
+    const auto own = bucket_address(*each.report);
+    if (first == nullptr) {
+      first = &each;
+      address = own;
+    } else if (own != address) {
+      auto line = "node " + std::to_string(each.node.value) + ": uses " + own;
+      to.add_line(
+          line.append(", but node " + std::to_string(first->node.value) + " uses " + address));
+    }
+  }
 }
 
 std::string remote_node_table(const std::vector<remote_node_report>& nodes) {
@@ -59,7 +83,8 @@ std::string remote_node_table(const std::vector<remote_node_report>& nodes) {
               {"CACHE", of([](report one) { return show_bytes(one.cache_bytes); })},
               {"LAST-SUCCESS", of([](report one) {
                  return one.answer_age_ms ? show_remote_age(*one.answer_age_ms) + " ago" : "never";
-               })}});
+               })},
+              {"LISTED", of(show_listing)}});
 }
 
 void add_node_troubles(fact_lines& to, const std::string& node, const wire::remote_report& report) {
@@ -78,6 +103,8 @@ void add_node_troubles(fact_lines& to, const std::string& node, const wire::remo
                 with_cause(*oldest));
   if (report.disk_full_secs && report.failure && report.failure->lasts_ms)
     to.add_line(node + "the disk is full in " + show_seconds(*report.disk_full_secs));
+  if (report.missing_objects > 0)
+    to.add_line(node + "the bucket lacks " + show_count(report.missing_objects, "object"));
   for (const auto& each : report.unreadable)
     to.add_line(node + "unreadable: " + with_cause(each));
 }
@@ -148,6 +175,7 @@ std::string remote_status_text(const std::vector<remote_node_report>& nodes) {
     reports.push_back(*each.report);
     add_node_troubles(troubles, node, *each.report);
   }
+  add_different_addresses(troubles, nodes);
   fact_lines facts{14};
   if (!reports.empty())
     add_bucket_facts(facts, reports);

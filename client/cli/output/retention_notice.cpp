@@ -7,6 +7,7 @@
 #include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/retention_rule.hpp"
 
 namespace lance::client::cli {
 
@@ -37,7 +38,10 @@ std::string command_to_undo(const std::string& topic, const wire::topic_policy& 
     add("--max-age " + show_seconds(before.max_age_secs.value_or(0)));
   if (changed.max_bytes)
     add("--max-bytes " + std::to_string(before.max_bytes.value_or(0)));
-  for (const auto& each : changed.settings)
+  auto settings = changed.settings;
+  if (changed.max_bytes && wire::keeps_at_least(before.settings)) // A size alone ends the rule.
+    wire::set(settings, wire::retention_rule_setting, {});
+  for (const auto& each : settings)
     add("--setting " +
         runtime::shell_word(each.name + "=" +
                             std::string{wire::value_of(before.settings, each.name)}));
@@ -103,7 +107,8 @@ bool tell_of_deletion(const context& shared, const wire::topic_info& now,
 
 void tell_of_ended_tiering(const context& shared, const wire::topic_info& now,
                            const wire::topic_policy& before, const wire::topic_policy& changed) {
-  const auto what = "the records of topic '" + now.name + "' that are only in the bucket";
+  const auto what = "the records of topic '" + now.name +
+                    "' that are only in the bucket, and beyond its local retention";
   const wire::topic_settings tiered{{std::string{wire::remote_enable_setting}, "true"}};
   if (now.settings_hidden && wire::ends_tiering(tiered, changed.settings))
     warn_of_loss(shared, what + ", if it was tiered; an ACL hides its settings from you");

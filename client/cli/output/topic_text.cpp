@@ -6,6 +6,7 @@
 #include "client/cli/output/cluster_text.hpp"
 #include "client/cli/output/compaction_text.hpp"
 #include "client/cli/output/table.hpp"
+#include "wire/retention_rule.hpp"
 #include "wire/setting_effects.hpp"
 
 namespace lance::client::cli {
@@ -84,6 +85,11 @@ fact_lines topic_facts(const wire::topic_info& info, const wire::cluster_descrip
   else
     lines.add("replicas", info.policy.replicas);
   lines.add("keeps", info.settings_hidden ? "hidden by an ACL" : limit_text(info.policy));
+  if (info.policy.max_bytes.value_or(0) != 0 && wire::has_retention(info.policy.settings))
+    lines.add("size rule",
+              std::string{wire::keeps_at_least(info.policy.settings)
+                              ? "at-least: a lower bound for each partition, as in Kafka"
+                              : "at-most: an upper limit for each partition"});
   add_compaction(lines, info);
   for (const auto& [name, value] : info.policy.settings) {
     lines.add("setting", name + "=" + value);

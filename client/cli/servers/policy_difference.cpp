@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "client/records/units.hpp"
+#include "wire/retention_rule.hpp"
 #include "wire/topic_settings.hpp"
 
 namespace lance::client::cli {
@@ -44,9 +45,10 @@ std::optional<std::uint64_t> compare_limits(policy_difference& to, std::string_v
   return wanted;
 }
 
-// The policy's limits are in effect, and these settings only repeat them.
+// These settings repeat or qualify the policy's limits, and are compared with them.
 bool repeats_a_limit(std::string_view name) noexcept {
-  return name == wire::retention_ms_setting || name == wire::retention_bytes_setting;
+  return name == wire::retention_ms_setting || name == wire::retention_bytes_setting ||
+         name == wire::retention_rule_setting;
 }
 
 void compare_settings(policy_difference& to, const wire::topic_settings& original,
@@ -68,6 +70,19 @@ void compare_settings(policy_difference& to, const wire::topic_settings& origina
   }
 }
 
+// The copy gets the rule that keeps more. A new size has to repeat it, or would be an upper limit.
+void compare_retention_rules(policy_difference& to, const wire::topic_settings& original,
+                             const wire::topic_settings& copy) {
+  constexpr auto name = wire::retention_rule_setting;
+  const bool wanted = wire::keeps_at_least(original);
+  const bool present = wire::keeps_at_least(copy);
+  if (wanted != present)
+    list_difference(wanted ? to.changed : to.kept, name, wire::value_of(copy, name),
+                    wire::value_of(original, name));
+  if (present ? to.change.max_bytes.has_value() : wanted)
+    wire::set(to.change.settings, name, wire::at_least_rule);
+}
+
 } // namespace
 
 std::string policy_difference::all() const {
@@ -82,6 +97,7 @@ policy_difference compare_policies(const wire::topic_policy& original,
       compare_limits(found, "max-age", original.max_age_secs, copy.max_age_secs, &show_seconds);
   found.change.max_bytes =
       compare_limits(found, "max-bytes", original.max_bytes, copy.max_bytes, &show_bytes);
+  compare_retention_rules(found, original.settings, copy.settings);
   const bool wanted = original.compact.value_or(false);
   const bool differs = wanted != copy.compact.value_or(false);
   if (differs)

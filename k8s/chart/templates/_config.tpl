@@ -52,7 +52,7 @@
 {{- end -}}
 {{- with include "lance.remote" . | fromJson -}}
 {{- $remote := dict "url" .url "endpoint" .endpoint "region" .region "path_style" .pathStyle "cache_bytes" (include "lance.bytes" .cacheSize | int64) -}}
-{{- range $key, $value := dict "allow_plaintext" .allowPlaintext "copy_all" .copyAll "ca" (and .caSecret "/etc/lance-remote-ca/ca.crt") "credentials_file" (and .credentialsSecret "/etc/lance-remote-credentials/credentials") "role_arn" .roleArn -}}
+{{- range $key, $value := dict "allow_plaintext" .allowPlaintext "copy_all" .copyAll "ca" (and .caSecret "/etc/lance-remote-ca/ca.crt") "credentials_file" (and .credentialsSecret "/etc/lance-remote-credentials/credentials") "role_arn" .roleArn "server_side_encryption" .serverSideEncryption "kms_key_id" .kmsKeyId -}}
 {{- if $value }}{{ $_ := set $remote $key $value }}{{ end -}}
 {{- end -}}
 {{- with .stsEndpoint -}}

@@ -50,6 +50,9 @@
 {{- if ne 1 (list .credentialsSecret .stsEndpoint (dig "remote" "credentials" "" $.Values.config) | compact | len) -}}
 {{- fail "remote.url needs exactly one of remote.credentialsSecret, remote.webIdentity.stsEndpoint and config.remote.credentials" -}}
 {{- end -}}
+{{- if and .kmsKeyId (ne (.serverSideEncryption | default "") "aws:kms") -}}
+{{- fail "remote.kmsKeyId needs remote.serverSideEncryption=aws:kms" -}}
+{{- end -}}
 {{- if and .roleArn (not .stsEndpoint) -}}
 {{- fail "remote.webIdentity.roleArn needs remote.webIdentity.stsEndpoint" -}}
 {{- end -}}
@@ -57,7 +60,7 @@
 {{- fail (printf "remote.cacheSize=%s would take more than half of storage.size=%s" .cacheSize $.Values.storage.size) -}}
 {{- end -}}
 {{- else -}}
-{{- if or (.remote).endpoint (.remote).credentialsSecret (.remote).copyAll -}}
+{{- if or (.remote).endpoint (.remote).credentialsSecret (.remote).copyAll (.remote).serverSideEncryption (.remote).kmsKeyId -}}
 {{- fail "the values of remote have no effect without remote.url" -}}
 {{- end -}}
 {{- end -}}

@@ -139,13 +139,15 @@ TEST_CASE("kafka settings: segments read back as the limits of topic and node en
 }
 
 TEST_CASE("kafka settings: a change of all settings leaves the groups of retention", "[kafka]") {
-  wire::topic_settings current{{"keep.for.groups", "billing"}, {"segment.ms", "5"}};
+  wire::topic_settings current{
+      {"keep.for.groups", "billing"}, {"lance.retention.rule", "at-least"}, {"segment.ms", "5"}};
   settings_change request{current, seven_days_s, 5};
   request.remove_all();
   const auto members = request.finish();
   REQUIRE(members);
   wire::merge(current, members->settings);
-  CHECK(current == wire::topic_settings{{"keep.for.groups", "billing"}});
+  CHECK(current ==
+        wire::topic_settings{{"keep.for.groups", "billing"}, {"lance.retention.rule", "at-least"}});
 }
 
 TEST_CASE("kafka settings: only those that the manual names have an effect", "[kafka]") {

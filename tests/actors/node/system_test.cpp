@@ -366,8 +366,10 @@ TEST_CASE("neither keeping nor reading a record allocates", "[system][caf]") {
     return;
   }
   const scratch home;
-  // The read cache takes its memory as it grows: once for two megabytes.
-  const auto node = start(home, GENERATE(as<std::string>{}, "auto", "pwritev"), "read_cache = 0\n");
+  // The read cache takes its memory as it grows: once for two megabytes. The close of a segment
+  // allocates for each page of its index, so all runs stay within one segment.
+  const auto node = start(home, GENERATE(as<std::string>{}, "auto", "pwritev"),
+                          "read_cache = 0\nsegment_bytes = 536870912\n");
   peer client{*node};
   constexpr std::size_t window = 64;
   constexpr std::size_t batch_bytes = 4 * KiB;

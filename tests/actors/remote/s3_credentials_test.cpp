@@ -5,7 +5,7 @@
 #include "tests/actors/remote/scripted_http.hpp"
 #include "tests/runtime/made_tree.hpp"
 
-namespace lance::actors::s3_credentials_test {
+namespace lance::actors::remote::s3_credentials_test {
 
 using Catch::Matchers::Contains;
 
@@ -23,7 +23,7 @@ struct keys_scene {
   testing::scripted_http service;
   config::remote_section remote;
   runtime::manual_clock clock;
-  cluster::stop_flag stop{false};
+  runtime::stop_flag stop{false};
   std::optional<s3_credentials> source;
 };
 
@@ -116,4 +116,4 @@ TEST_CASE_METHOD(keys_scene, "the service of a container gets its token, and may
              Contains("GET /v1/hunter2 ") && Contains("Authorization: Bearer t"));
 }
 
-} // namespace lance::actors::s3_credentials_test
+} // namespace lance::actors::remote::s3_credentials_test

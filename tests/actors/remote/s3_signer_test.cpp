@@ -4,6 +4,7 @@
 
 TEST_CASE("requests are signed as in the examples of Amazon's manual") {
   using namespace lance::actors;
+  using namespace lance::actors::remote;
   const auto authorization = [](s3_message message) {
     message.headers.emplace("host", "examplebucket.s3.amazonaws.com");
     message.headers.emplace("x-amz-content-sha256",

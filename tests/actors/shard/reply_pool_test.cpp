@@ -9,11 +9,13 @@
 #include <caf/scoped_actor.hpp>
 #include <catch2/catch.hpp>
 
+#include "actors/compaction/compaction_thread.hpp"
 #include "actors/net/partition_fetches.hpp"
+#include "actors/shard/lane_host.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_tiering.hpp"
 #include "actors/shard/shard_context.hpp"
-#include "storage/remote/remote_job.hpp"
+#include "storage/remote/manifest_job.hpp"
 #include "tests/cluster/remote/memory_store.hpp"
 #include "tests/storage/bench_of_log.hpp"
 #include "tests/storage/remote/memory_bucket.hpp"
@@ -49,6 +51,8 @@ struct idle_lane {
   runtime::lane lane{system, {}};
   caf::scoped_actor mailbox{system};
   caf::actor actor;
+  runtime::metrics_registry metrics;
+  compaction_thread compaction{metrics, 0};
 };
 
 /// Does for the readers of one shard what its storage actor does.
@@ -59,7 +63,7 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
     const auto pool = [](std::uint64_t count) {
       return *runtime::buffer_pool::make({static_cast<std::uint32_t>(count), 64 * KiB, -1, false});
     };
-    storage_actor_options options;
+    shard_storage_options options;
     options.shard = number;
     options.remote = &service_;
     options.groups.self = own_node;
@@ -74,7 +78,8 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
     identity.id = own_node;
     home_ = storage::data_dir::open(disk, "data", identity, explanation).value();
     auto& actor = static_cast<idle_lane::sender&>(*caf::actor_cast<caf::abstract_actor*>(on.actor));
-    context_.emplace(actor, static_cast<lane_timer&>(*this), static_cast<answer_sink&>(*this),
+    host_.emplace(actor, storage_lane_host::options{on.compaction, false});
+    context_.emplace(*host_, static_cast<lane_timer&>(*this), static_cast<answer_sink&>(*this),
                      options, memory, *home_, metrics_);
     context_->routes.networks = {caf::actor_cast<caf::actor>(on.mailbox)};
     auto& environment = context_->environment;
@@ -153,10 +158,10 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
     writer.end_segment();
     auto& log = writer.log();
     storage::testing::memory_bucket bucket;
-    bucket.piece_bytes = 64 * KiB;
+    bucket.chunk_bytes = 64 * KiB;
     const auto trailer = bucket.upload(disk, log.source_of_object(batch_number{1}).value()).value();
     store.objects.merge(bucket.objects);
-    auto job = log.begin_offload({trailer.row}).value();
+    auto job = log.begin_offload({trailer.metadata}).value();
     REQUIRE(job.run(disk));
     log.finish_remote_job(job);
     REQUIRE(log.drop_segments_before(log.border()));
@@ -176,12 +181,13 @@ class shard final : runtime::lane_timer, answer_sink, storage::log_owner {
   runtime::metric_set metrics_;
   storage::tail_cache cache_{0, nullptr};
   std::unique_ptr<storage::data_dir> home_;
-  cluster::course_loop loop_{clock_, store};
+  runtime::task_scheduler loop_{clock_, store};
   std::vector<std::function<void()>> posted_;
   remote_board board_;
-  segment_service service_{
+  remote::segment_service service_{
       {loop_, store, [this](std::function<void()> step) { posted_.push_back(std::move(step)); },
        [] { return std::optional<std::uint64_t>{}; }, disk, board_, "data", 16 * MiB, shard_count}};
+  std::optional<storage_lane_host> host_;
   std::optional<shard_context> context_;
 };
 

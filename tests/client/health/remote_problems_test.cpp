@@ -116,7 +116,7 @@ TEST_CASE("remote problems: one command accepts all lost segments of a partition
   const std::string command = "lnc topic delete-records orders --partition 2 --before 40";
   CHECK(scene.first().severity == client::problem_severity::critical);
   CHECK_THAT(scene.first().cause,
-             Catch::Contains("records 30 to 39 of orders/2") && Catch::Contains("1 older segment"));
+             Catch::Contains("records 30 to 39 of orders/2") && Catch::Contains("1 older range"));
   CHECK(scene.first().commands.at(0).command == command);
   const auto finding = client::unreadable_objects(scene.seen).at(0);
   CHECK(finding.degraded);
@@ -126,6 +126,15 @@ TEST_CASE("remote problems: one command accepts all lost segments of a partition
       scene.node(3).unreadable = {{.log = log_id{7}}}; // The topic is hidden.
   CHECK(scene.first().commands.empty());
   CHECK_THAT(scene.first().cause, Catch::Contains("a segment of log 7"));
+}
+
+TEST_CASE("remote problems: no deletion is proposed while a node uses another endpoint") {
+  bucket_scene scene;
+  scene.node(2).endpoint = "https://new";
+  CHECK(scene.kinds().empty()); // Two addresses may lead to the same store.
+  scene.node(2).unreadable = {orders_segment(30)};
+  CHECK_THAT(scene.first().cause, Catch::Contains("s3://b/shop at https://new on node 2"));
+  CHECK(scene.first().commands.empty());
 }
 
 TEST_CASE("remote problems: a node with another bucket is not told to adopt it") {

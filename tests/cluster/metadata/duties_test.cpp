@@ -61,14 +61,13 @@ TEST_CASE("a node whose data are lost leaves, and comes back as a new one") {
   step();
   CHECK(table.find(node_id{2})->state == node_state::draining);
   step(); // the only copy goes where there is another node
-  REQUIRE(table.find(log_id{5})->leaving == std::vector{node_id{2}});
+  REQUIRE_FALSE(table.find(log_id{5})->on(node_id{2}));
   CHECK(table.find(log_id{5})->created == table.find(log_id{5})->replicas); // it begins anew
   step();
   CHECK(table.find(log_id{4})->leaving == std::vector{node_id{2}});
   CHECK_FALSE(node_to_give_up(table, node_id{2})); // the groups have to go on without it first
   CHECK_FALSE(log_to_refill(table, row));
-  for (const auto log : {log_id{4}, log_id{5}})
-    REQUIRE(table.apply(*table.plan_left(log, {{node_id{1}, node_id{3}}, {}})));
+  REQUIRE(table.apply(*table.plan_left(log_id{4}, {{node_id{1}, node_id{3}}, {}})));
   step();
   CHECK(table.find(node_id{2}) == nullptr);
   CHECK_FALSE(node_to_give_up(table, node_id{2}));

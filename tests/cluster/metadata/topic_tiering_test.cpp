@@ -130,10 +130,10 @@ TEST_CASE("tiering: only the change that ends it deletes the remote part") {
   const auto off = GENERATE("remote.storage.enable=false", "remote.storage.enable=");
   CHECK_THAT(topic.change(with(off)), Catch::Contains("remote.log.delete.on.disable=true"));
   REQUIRE(topic.change(with("remote.log.delete.on.disable=true")).empty());
-  CHECK_FALSE(topic.meaning().value().deletes_remote_part);
+  CHECK_FALSE(topic.meaning().value().has_ended);
   REQUIRE(topic.change(with(off)).empty());
   REQUIRE(topic.change(with("remote.log.delete.on.disable=")).empty());
-  CHECK(topic.meaning() == wire::remote_settings{.deletes_remote_part = true});
+  CHECK(topic.meaning() == wire::remote_settings{.has_ended = true});
   CHECK(wire::value_of(info_of(topic.row()).policy.settings, wire::remote_ended_setting).empty());
   CHECK_FALSE(topic.change(with("lance.remote.ended=")).empty());
   REQUIRE(topic.change(with(tiered)).empty());

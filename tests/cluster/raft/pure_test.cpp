@@ -48,7 +48,7 @@ const std::set<std::string> on_disk{"open_replica",       "replica",           "
                                     "compaction_leader",  "replica_checks",    "mirror_frames",
                                     "replica_offload",    "snapshot_rows"};
 
-// The other files of cluster/remote are courses, which reach the disk and the store through
+// The other files of cluster/remote are tasks, which reach the disk and the store through
 // interfaces, or use the types of storage/.
 const std::set<std::string> remote_cores{"bucket_table", "bucket_view", "owner_object",
                                          "state_object", "upload_pace"};

@@ -3,13 +3,14 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/remote/bucket_note.hpp"
+#include "cluster/remote/reported_starts.hpp"
 #include "storage/disk/small_files.hpp"
 #include "tests/cluster/raw_bytes.hpp"
 #include "tests/cluster/remote/kept_bucket.hpp"
 #include "tests/sim/sim_disk.hpp"
 #include "wire/checksum.hpp"
 
-namespace lance::cluster::bucket_table_test {
+namespace lance::cluster::remote::bucket_table_test {
 
 constexpr uuid some_store{std::byte{9}};
 
@@ -21,6 +22,8 @@ TEST_CASE("bucket table: the entries have their documented bytes") {
       {folders_kept{log_id{5}, log_id{6}}, raw({1, 0x39, 5, 0, 0, 0, 6, 0, 0, 0})},
       {older_objects_kept{log_id{5}, batch_number{7}},
        raw({1, 0x3a, 5, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0})},
+      {uploaded_end_kept{log_id{5}, batch_number{7}, record_number{8}},
+       raw({1, 0x2d, 5, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0})},
       {kept_objects_given_up{}, raw({1, 0x3b})},
       {first_record_kept{log_id{5}, record_number{8}},
        raw({1, 0x3c, 5, 0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0})}};
@@ -34,32 +37,50 @@ TEST_CASE("bucket table: the entries have their documented bytes") {
   CHECK_FALSE(decode_bucket_entry(encode(folders_kept{log_id{6}, log_id{6}})));
 }
 
-TEST_CASE("bucket table: a loss raises the history, and an earlier plan cannot lower it") {
+TEST_CASE("bucket table: a loss raises the epoch, and an earlier plan cannot lower it") {
   testing::meta_tables tables;
   const log_id log{tables.create("a")};
   const ownership_kept claimed{some_store, 1};
   tables.accept(encode(claimed));
   auto row = *tables.places.find(log);
-  const auto history_after = [&](log_placement next) {
+  const auto epoch_after = [&](log_placement next) {
     row = std::move(next);
     tables.accept(encode(log_placed{row}));
-    return tables.table.ownership().history;
+    return tables.table.ownership().epoch;
   };
   tables.accept(encode(first_record_kept{log, record_number{9}}));
-  CHECK(history_after(with_replicas(row, {node_id{2}})) == 1);
+  CHECK(epoch_after(with_replicas(row, {node_id{2}})) == 1);
   CHECK(tables.table.first_record(log) == record_number{9});
   row.lost = row.leaving;
-  CHECK(history_after(row) == 2);
+  CHECK(epoch_after(row) == 2);
   // The remaining replica reports its own deletion, which a restore of the whole log then needs.
   CHECK(tables.table.first_record(log) == record_number{});
   tables.accept(encode(first_record_kept{log, record_number{4}}));
-  CHECK(history_after(row) == 2);
+  CHECK(epoch_after(row) == 2);
   row.replicas = row.created = {node_id{3}};
-  CHECK(history_after(row) == 3);
+  CHECK(epoch_after(row) == 3);
   CHECK(tables.table.first_record(log) == record_number{4});
   tables.accept(encode(group_logs_recovered{1}));
-  CHECK(tables.table.ownership().history == 4);
+  CHECK(tables.table.ownership().epoch == 4);
   CHECK(tables.apply(encode(claimed)).error().code == errc::fenced);
+}
+
+TEST_CASE("reported starts: a replica that is lost after its report does not count") {
+  testing::meta_tables tables;
+  const log_id log{tables.create("a")};
+  auto row = with_replicas(*tables.places.find(log), {node_id{2}});
+  tables.accept(encode(log_placed{row}));
+  const wire::start_report of_leaving{log, batch_number{7}, record_number{9}};
+  const wire::start_report of_remaining{log, batch_number{}, record_number{4}};
+  reported_starts starts;
+  starts.add(node_id{1}, of_leaving);
+  starts.add(node_id{2}, of_remaining);
+  CHECK(reported_starts{starts}.take(tables.places) == of_leaving);
+
+  row.lost = row.leaving;
+  tables.accept(encode(log_placed{row}));
+  CHECK(starts.take(tables.places) == of_remaining);
+  CHECK(starts.empty());
 }
 
 TEST_CASE("bucket table: the starts of a single node survive its replay and its snapshot") {
@@ -89,6 +110,32 @@ TEST_CASE("bucket table: the starts of a single node survive its replay and its 
   running.remove(log.value);
   CHECK(running.table == bucket_table{});
   CHECK_FALSE(running.apply(journal.front()));
+}
+
+TEST_CASE("bucket table: an uploaded end only advances, and counts until its records are deleted") {
+  testing::meta_tables tables;
+  const log_id log{tables.create("a")};
+  const uploaded_end_kept reported{log, batch_number{5}, record_number{50}};
+  tables.apply(plan_reported_upload(tables.table, tables.places, reported));
+  CHECK(plan_reported_upload(tables.table, tables.places, reported).empty());
+  CHECK(plan_reported_upload(tables.table, tables.places, {log}).empty());
+  tables.accept(encode(uploaded_end_kept{log, batch_number{3}, record_number{30}}));
+  CHECK(tables.table.snapshot() == encoded_entries{encode(reported)});
+  batch_number start{4};
+  CHECK(tables.table.uploaded_end(log, start) == reported.record);
+  SECTION("retention") {
+    start = reported.batch;
+  }
+  SECTION("DeleteRecords") {
+    tables.accept(encode(first_record_kept{log, reported.record}));
+  }
+  SECTION("the deletion of the topic") {
+    tables.remove(log.value);
+  }
+  SECTION("the operator's decision") {
+    tables.accept(encode(uploaded_end_kept{log}));
+  }
+  CHECK(tables.table.uploaded_end(log, start) == record_number{});
 }
 
 TEST_CASE("state object: key and bytes are as documented, and any damage is found") {
@@ -148,4 +195,4 @@ TEST_CASE("ChangeBucket: the request needs a known action") {
     CHECK_FALSE(wire::decode_change_bucket(as_bytes(wrong)));
 }
 
-} // namespace lance::cluster::bucket_table_test
+} // namespace lance::cluster::remote::bucket_table_test

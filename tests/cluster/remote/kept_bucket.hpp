@@ -7,51 +7,52 @@
 #include <string>
 #include <vector>
 
-#include "cluster/remote/bucket_keeper.hpp"
+#include "cluster/remote/bucket_manager.hpp"
 #include "runtime/check.hpp"
-#include "storage/remote/remote_row.hpp"
+#include "storage/remote/segment_metadata.hpp"
 
 namespace lance::cluster::testing {
 
 inline constexpr std::uint64_t state_ns = 60 * s_in_ns;
 
-struct kept_bucket final : course_workers, object_store {
-  void submit(work_class /*kind*/, runtime::blocking_job& job) override {
+struct kept_bucket final : runtime::task_workers, remote::object_store {
+  void submit(runtime::work_class /*kind*/, runtime::blocking_job& job) override {
     job.run();
     job.finish();
   }
   void withdraw(runtime::blocking_job& /*job*/) override {}
-  void start(store_request request, std::function<void(store_outcome)> done) override {
+  void start(remote::store_request request,
+             std::function<void(remote::store_outcome)> done) override {
     requests.push_back(request.verb);
-    done(fails(request) ? tl::unexpected{store_failure{}} : perform(request));
+    done(fails(request) ? tl::unexpected{failure} : perform(request));
   }
 
-  store_outcome perform(const store_request& request) {
-    if (request.verb == store_verb::list)
+  remote::store_outcome perform(const remote::store_request& request) {
+    if (request.verb == remote::store_verb::list)
       return list(request.query);
     const auto found = objects.find(request.key);
     const bool exists = found != objects.end();
-    if (request.verb == store_verb::remove) {
+    if (request.verb == remote::store_verb::remove) {
       objects.erase(request.key);
-    } else if (request.verb == store_verb::put) {
+    } else if (request.verb == remote::store_verb::put) {
       const auto& [absent, etag] = request.condition;
       if ((absent && exists) || (!etag.empty() && (!exists || found->second != etag)))
-        return tl::unexpected{store_failure{store_fault::precondition}};
+        return tl::unexpected{remote::store_failure{remote::store_fault::precondition}};
       std::vector<std::byte> bytes(request.content.size());
       LANCE_CHECK(request.content.read(0, bytes).has_value());
       objects[request.key] = as_text(bytes);
     } else if (exists) {
       const auto whole = as_bytes(found->second);
       const auto part = request.offset ? whole.subspan(*request.offset, request.length) : whole;
-      return store_answer{whole.size(), found->second, content_of(part).bytes};
+      return remote::store_response{whole.size(), found->second, remote::content_of(part).bytes};
     } else {
-      return tl::unexpected{store_failure{store_fault::missing}};
+      return tl::unexpected{remote::store_failure{remote::store_fault::missing}};
     }
-    return store_answer{};
+    return remote::store_response{};
   }
 
-  store_answer list(const list_query& query) {
-    store_answer page;
+  remote::store_response list(const remote::list_query& query) {
+    remote::store_response page;
     std::string last = std::max({query.prefix, query.after, query.page});
     for (auto at = objects.upper_bound(last);
          at != objects.end() && at->first.starts_with(query.prefix);
@@ -78,8 +79,8 @@ struct kept_bucket final : course_workers, object_store {
   }
   /// Stores a segment of ten batches, and returns its key.
   std::string upload(std::uint32_t log, std::uint64_t first, std::uint32_t crc = 0) {
-    auto key = text_of(
-        storage::segment_key{log_id{log}, batch_number{first}, batch_number{first + 10}, crc});
+    auto key = text_of(storage::remote::segment_key{log_id{log}, batch_number{first},
+                                                    batch_number{first + 10}, crc});
     objects[key] = "data";
     return key;
   }
@@ -88,22 +89,25 @@ struct kept_bucket final : course_workers, object_store {
         std::distance(objects.lower_bound(prefix), objects.lower_bound(prefix + '~')));
   }
   [[nodiscard]] std::size_t count(std::uint32_t log) const {
-    return count(storage::folder_of_log(log_id{log}));
+    return count(storage::remote::folder_of_log(log_id{log}));
   }
 
   std::map<std::string, std::string> objects;
-  std::function<bool(const store_request&)> fails = [](const store_request&) { return false; };
-  std::vector<store_verb> requests;
+  std::function<bool(const remote::store_request&)> fails = [](const remote::store_request&) {
+    return false;
+  };
+  std::vector<remote::store_verb> requests;
+  remote::store_failure failure; ///< The response to the requests that `fails` selects.
   std::size_t listed = 0;
   std::uint8_t store_ids = 0;
   runtime::manual_clock clock;
-  course_loop loop{clock, *this};
+  runtime::task_scheduler loop{clock, *this};
 };
 
 struct meta_tables {
   result<> apply(byte_view bytes) {
     position.value += bytes.size();
-    if (const auto entry = decode_bucket_entry(bytes))
+    if (const auto entry = remote::decode_bucket_entry(bytes))
       return table.apply(*entry, topics, places);
     if (const auto entry = decode_topology(bytes)) {
       table.follow(*entry, places);
@@ -116,7 +120,7 @@ struct meta_tables {
     return topics.apply(entry) ? result<>{} : fail(errc::invalid_request);
   }
   void accept(byte_view entry) { LANCE_CHECK(apply(entry).has_value()); }
-  void apply(const encoded_entries& entries) {
+  void apply(const remote::encoded_entries& entries) {
     for (const auto& each : entries)
       accept(each);
   }
@@ -131,35 +135,37 @@ struct meta_tables {
   }
   void remove(std::uint32_t id) { accept(encode(topics.plan_delete(topic_id{id}).value())); }
   void move_start(std::uint32_t log, std::uint64_t start) {
-    apply(plan_reported_start(table, places, log_id{log}, batch_number{start}, {}));
+    apply(remote::plan_reported_start(table, places, log_id{log}, batch_number{start}, {}));
   }
 
   metadata topics{topic_policy{}};
   topology places{};
-  bucket_table table{};
+  remote::bucket_table table{};
   byte_offset position{};
 };
 
-struct keeping_node final : keeper_host {
+struct keeping_node final : remote::manager_host {
   keeping_node(kept_bucket& of, std::uint8_t cluster_name, meta_tables first = {})
-      : bucket(of), tables(std::move(first)), keeper(of.loop, of, *this, state_ns) {
+      : bucket(of), tables(std::move(first)), manager(of.loop, of, *this, state_ns) {
     facts.cluster.fill(std::byte{cluster_name});
     publish();
   }
 
-  task<std::optional<captured_tables>> capture(log_id log, byte_offset from) override {
+  runtime::task<std::optional<remote::captured_tables>> capture(log_id log,
+                                                                byte_offset from) override {
     if (!facts.leads)
       co_return std::nullopt;
-    captured_tables found{*facts.leads, log == meta_state_log ? tables.position : group_position};
-    if (log == meta_state_log && found.position >= from) {
+    remote::captured_tables found{*facts.leads,
+                                  log == remote::meta_state_log ? tables.position : group_position};
+    if (log == remote::meta_state_log && found.position >= from) {
       found.entries = tables.topics.snapshot();
       const wire::remote_node copies_all{true, true};
-      found.view = std::make_shared<bucket_view>(
-          view_of(tables.topics, tables.places, tables.table, copies_all));
+      found.view = std::make_shared<remote::bucket_view>(
+          remote::view_of(tables.topics, tables.places, tables.table, copies_all));
     }
     co_return found;
   }
-  task<bool> commit(term in_term, encoded_entries entries) override {
+  runtime::task<bool> commit(term in_term, remote::encoded_entries entries) override {
     if (!commits || facts.leads != in_term)
       co_return false;
     tables.apply(entries);
@@ -174,25 +180,25 @@ struct keeping_node final : keeper_host {
 
   void publish() {
     facts.ownership = tables.table.ownership();
-    keeper.watch().set_facts(facts);
+    manager.watch().set_state(facts);
   }
-  [[nodiscard]] std::string_view standing() { return wire::to_text(keeper.watch().standing()); }
-  bucket_change_outcome change(wire::bucket_action action, bool dry_run = false) {
-    std::optional<bucket_change_outcome> outcome;
-    keeper.change({action, dry_run},
-                  [&](bucket_change_outcome made) { outcome = std::move(made); });
+  [[nodiscard]] std::string_view standing() { return wire::to_text(manager.watch().standing()); }
+  remote::bucket_change_outcome change(wire::bucket_action action, bool dry_run = false) {
+    std::optional<remote::bucket_change_outcome> outcome;
+    manager.change({action, dry_run},
+                   [&](remote::bucket_change_outcome made) { outcome = std::move(made); });
     bucket.pass(0);
     return outcome.value();
   }
 
   kept_bucket& bucket;
   meta_tables tables;
-  bucket_facts facts{.leads = term{1}};
+  remote::bucket_state facts{.leads = term{1}};
   byte_offset group_position;
   bool commits = true;
   std::uint64_t kept_folders = 0;
   std::map<log_id, std::optional<std::uint64_t>> stored_ns;
-  bucket_keeper keeper;
+  remote::bucket_manager manager;
 };
 
 } // namespace lance::cluster::testing

@@ -4,16 +4,16 @@
 
 using namespace lance;
 using namespace lance::cluster;
+using namespace lance::cluster::remote;
 
 namespace {
 
 // The segments of a branch have its number in the hundreds of their checksums.
-stored_segment planned_segment(std::uint32_t at, std::uint64_t history = 1,
-                               std::uint32_t branch = 0, std::uint32_t previous_branch = 0,
-                               std::uint64_t in_term = 1) {
-  stored_segment made{storage::testing::made_up_row(at), history};
-  made.row.first_term = made.row.last_term = term{in_term};
-  made.row.last_crc = 100 * branch + at;
+stored_segment planned_segment(std::uint32_t at, std::uint64_t epoch = 1, std::uint32_t branch = 0,
+                               std::uint32_t previous_branch = 0, std::uint64_t in_term = 1) {
+  stored_segment made{storage::testing::made_up_metadata(at), epoch};
+  made.metadata.first_term = made.metadata.last_term = term{in_term};
+  made.metadata.last_crc = 100 * branch + at;
   if (at > 0)
     made.previous_crc = 100 * previous_branch + at - 1;
   return made;
@@ -30,26 +30,26 @@ storage::log_place place_of_segment(std::uint32_t at) {
   return planned_segment(at).begin();
 }
 
-stored_list list_up_to(std::uint32_t border, std::uint64_t history = 1) {
-  return {{log_id{1}, history, term{4}, true, border}, {.border = place_of_segment(border)}};
+stored_list list_up_to(std::uint32_t border, std::uint64_t epoch = 1) {
+  return {{log_id{1}, epoch, term{4}, true, border}, {.border = place_of_segment(border)}};
 }
 
 using checksums = std::vector<std::uint32_t>;
 
 checksums checksums_of(const log_plan& plan) {
   checksums found;
-  for (const auto& row : plan.rows)
-    found.push_back(row.last_crc);
+  for (const auto& metadata : plan.entries)
+    found.push_back(metadata.last_crc);
   return found;
 }
 
-missing_range range_of_records(std::uint64_t first, std::uint64_t end) {
+restore_gap range_of_records(std::uint64_t first, std::uint64_t end) {
   return {record_number{first}, record_number{end}};
 }
 
 } // namespace
 
-TEST_CASE("restore plan: the highest history wins over a longer one with a higher term") {
+TEST_CASE("restore plan: the highest epoch wins over a longer one with a higher term") {
   wanted_log wanted;
   std::vector found{planned_segment(0), planned_segment(1, 1, 0, 0, 9),
                     planned_segment(2, 1, 0, 0, 9), planned_segment(1, 2, 1, 0, 2)};
@@ -94,7 +94,7 @@ TEST_CASE("restore plan: gaps are named, and nothing deleted returns") {
   wanted_log wanted{.reached = place_of_segment(9)};
   auto plan = plan_restored_log(wanted, found, {});
   CHECK(checksums_of(plan) == checksums{1, 2, 4});
-  CHECK(plan.gaps == std::vector{missing_range{{}, record_number{3}}, range_of_records(9, 12)});
+  CHECK(plan.gaps == std::vector{restore_gap{{}, record_number{3}}, range_of_records(9, 12)});
   CHECK(plan.end == place_of_segment(5));
 
   // The log had deleted its first segment before it was tiered.
@@ -137,4 +137,29 @@ TEST_CASE("restore plan: a compacted log passes over no gap") {
   // A log whose compaction is off needs its list only for what no segment has.
   CHECK(plan_restored_log({}, planned_segments({2}), {list_up_to(2)}).compacted);
   CHECK_FALSE(plan_restored_log({}, planned_segments({0, 1, 2}), {list_up_to(2)}).loads);
+}
+
+TEST_CASE("restore plan: a gap means a missing object, unless a loss or a restore explains it") {
+  auto found = planned_segments({0, 2});
+  CHECK(plan_restored_log({}, found, {}).missing_before == record_number{6});
+  CHECK(plan_restored_log({}, planned_segments({1}), {}).missing_before == record_number{3});
+  CHECK_FALSE(plan_restored_log({.least = place_of_segment(2)}, found, {}).missing_before);
+  CHECK_FALSE(plan_restored_log({.needs_disk = true}, found, {list_up_to(2)}).missing_before);
+  const log_restored accepted{log_id{1}, place_of_segment(3).number, 1};
+  CHECK_FALSE(plan_restored_log({.restores = {accepted}}, found, {}).missing_before);
+  found.back().previous_crc.reset();
+  CHECK_FALSE(plan_restored_log({}, found, {}).missing_before);
+  CHECK(plan_restored_log({.needs_disk = true}, found, {}).missing_before == record_number{6});
+}
+
+TEST_CASE("restore plan: objects are missing if they do not reach the uploaded end") {
+  const record_number end{6};
+  const wanted_log wanted{.reached = place_of_segment(5),
+                          .keeps_reached = true,
+                          .needs_disk = GENERATE(false, true),
+                          .uploaded_end = end};
+  CHECK(plan_restored_log(wanted, {}, {}).missing_before == end);
+  CHECK(plan_restored_log(wanted, planned_segments({0}), {}).missing_before == end);
+  CHECK_FALSE(plan_restored_log(wanted, planned_segments({0, 1}), {}).missing_before);
+  CHECK_FALSE(plan_restored_log(wanted, {}, {list_up_to(2)}).missing_before);
 }

@@ -101,6 +101,24 @@ TEST_CASE("impairment: connections that end soon after they began renew the verd
   CHECK(leader.judge.verdict().has_value() == (lifetime_s == 3));
 }
 
+TEST_CASE("impairment: bulk connections that break alone renew the verdict of bad links") {
+  judged_leader leader;
+  leader.loses_appends = true;
+  leader.nodes.append();
+  leader.pass(8);
+  leader.loses_appends = false;
+  const bool peer_restarts = GENERATE(false, true);
+  for (int round = 0; round < 6; ++round) {
+    leader.pass(20);
+    if (peer_restarts) {
+      leader.judge.unlinked(node_id{2});
+      leader.judge.linked(node_id{2});
+    }
+    leader.judge.bulk_connected(node_id{2});
+  }
+  CHECK(leader.judge.verdict().has_value() == !peer_restarts);
+}
+
 TEST_CASE("impairment: followers that drop appends for their full disks prove no bad links") {
   judged_leader leader;
   leader.judge.heard(node_id{2}, {.disk_full = true});

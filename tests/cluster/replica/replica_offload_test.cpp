@@ -14,17 +14,18 @@ namespace lance::cluster::replica_testing {
 namespace {
 
 // Closes a segment, appends a batch behind it, and returns its row.
-storage::remote_row add_closed_segment(replica_bench& node, std::uint64_t producer = 0) {
+storage::remote::segment_metadata add_closed_segment(replica_bench& node,
+                                                     std::uint64_t producer = 0) {
   node.append(2000, {.producer = producer});
   auto& log = *node.one->log();
   const auto facts = log.segment_at(log.segment_count() - 1);
   log.end_segment(node.ingestion->end_segment().value());
   node.append(1);
-  return storage::row_of_segment(node.door, log_place, log.id(), facts).value();
+  return storage::remote::read_segment_metadata(node.door, log_place, log.id(), facts).value();
 }
 
-std::vector<storage::remote_row> rows_on(replica_bench& node) {
-  return storage::remote_list::salvage(node.door, log_place, log_id{7}).value().rows;
+std::vector<storage::remote::segment_metadata> rows_on(replica_bench& node) {
+  return storage::remote::manifest::salvage(node.door, log_place, log_id{7}).value().entries;
 }
 
 // Each bench takes itself for node 1, and the other one for node 2. The leader is restored from so
@@ -32,8 +33,8 @@ std::vector<storage::remote_row> rows_on(replica_bench& node) {
 struct tiered_pair {
   explicit tiered_pair(std::uint64_t count, std::uint64_t piece_bytes = 8 * KiB) {
     leader.chosen.append_bytes = piece_bytes;
-    storage::restored_log what{log_id{7}, storage::testing::made_up_rows(0, count)};
-    what.rows.erase(what.rows.begin() + 5);
+    storage::restored_log what{log_id{7}, storage::testing::made_up_entries(0, count)};
+    what.entries.erase(what.entries.begin() + 5);
     REQUIRE(write_restored_replica(leader.door, log_place, what, leader.identity().created));
     leader.start();
     follower.start();
@@ -61,7 +62,7 @@ struct tiered_pair {
       }
     }
   }
-  void offload(const storage::remote_row& row) {
+  void offload(const storage::remote::segment_metadata& row) {
     REQUIRE(leader.one->offload(leader.now(), {row}));
     leader.settle();
     REQUIRE(leader.one->log()->start_number() == row.facts.end_number());
@@ -162,7 +163,8 @@ TEST_CASE("offload: a learner copies a list that no message could hold, each row
   CHECK(copy.remote()->bytes() == original.remote()->bytes());
   CHECK(missing_records(copy) == 3);
   for (std::uint64_t at = 0; at < count; at += 997)
-    REQUIRE(copy.remote()->row_with(record_number{3 * at}) == storage::testing::made_up_row(at));
+    REQUIRE(copy.remote()->row_with(record_number{3 * at}) ==
+            storage::testing::made_up_metadata(at));
 }
 
 TEST_CASE("offload: a crash of a copy leaves the follower's old log or the whole list") {
@@ -185,7 +187,7 @@ TEST_CASE("offload: a crash of a copy leaves the follower's old log or the whole
     else
       REQUIRE((!finished && log.durable_next().value == 1));
     CHECK_FALSE(nodes.follower.door.exists(
-        storage::remote_list_path(log_place, storage::copied_remote_list_name)));
+        storage::remote::manifest_path(log_place, storage::remote::copied_manifest_name)));
   }
 }
 
@@ -198,17 +200,17 @@ TEST_CASE("offload: a follower whose trim waits for a commit still takes a copy"
     nodes.run(1);
     // Earlier versions left no such file when they trimmed a log without producers.
     REQUIRE(follower.door.remove(log_place + "/producers.start"));
-    std::vector rows{add_closed_segment(nodes.leader), add_closed_segment(nodes.leader, 9)};
+    std::vector entries{add_closed_segment(nodes.leader), add_closed_segment(nodes.leader, 9)};
     nodes.run(1);
     follower.door.die_in(steps);
-    REQUIRE(follower.one->offload(follower.now(), {rows.front()}));
+    REQUIRE(follower.one->offload(follower.now(), {entries.front()}));
     follower.settle();
     finished = !follower.door.dead();
     follower.lose_power();
 
-    rows.push_back(add_closed_segment(nodes.leader));
-    rows.push_back(add_closed_segment(nodes.leader));
-    for (const auto& each : rows)
+    entries.push_back(add_closed_segment(nodes.leader));
+    entries.push_back(add_closed_segment(nodes.leader));
+    for (const auto& each : entries)
       nodes.offload(each);
     nodes.leader.outbox.clear();
     follower.start();
@@ -220,7 +222,7 @@ TEST_CASE("offload: a follower whose trim waits for a commit still takes a copy"
 
 TEST_CASE("offload: a leader that cannot read its list counts as corrupted, and sends no part") {
   tiered_pair nodes{100};
-  nodes.leader.door.inode(storage::remote_list_path(log_place)).flip(64 + 60 * 200, 0);
+  nodes.leader.door.inode(storage::remote::manifest_path(log_place)).flip(64 + 60 * 200, 0);
   nodes.run(3);
   CHECK(nodes.leader.one->log()->damage().size() == 1);
   CHECK(nodes.follower.one->log()->durable_next().value == 1);

@@ -120,8 +120,11 @@ def tiering_offsets(s: Side) -> None:
     change(s, "keep on the disk", topic, {"local.retention.ms": "-2"})
     s.produce("new records", topic, batch([b"d", b"e"], T0 + 3))
     look("in both parts")
+    # Kafka also deletes remote records within a raised local retention, and LANCE keeps those.
+    change(s, "free the disk again", topic, {"local.retention.ms": "1000"})
+    wait_offset(EARLIEST_LOCAL, 5)
     change(s, "end", topic, ENDED)
-    wait_offset(EARLIEST, 3)
+    wait_offset(EARLIEST, 5)
     look("ended")
     s.fetch("ended", s.wanted((topic, 0, 0)))
     s.configs("ended", topic, *NAMES)

@@ -1,5 +1,5 @@
-// One seed gives one history of a compacted partition on one node or three. Replicas, logs and
-// passes are the product's, and run on simulated disks. Producers write keys, tombstones and
+// One seed gives one history of a compacted partition on one node or three. Each node runs
+// the server's shard on a simulated disk. Producers write keys, tombstones and
 // transactions while nodes crash, lose power and stay away. Then the faults end, and every replica
 // must shrink to the newest value of each key.
 #pragma once
@@ -15,7 +15,7 @@ namespace lance::sim::compaction {
 /// A run counts these events, to show that its histories are not empty.
 enum class counted : std::uint8_t {
   pass,
-  full_key_map,
+  several_files,
   failed_pass,
   removed_tombstones,
   crash_in_pass,
@@ -28,10 +28,10 @@ enum class counted : std::uint8_t {
   consumer,
   backup,
   restarted_backup,
-  kept_log
+  changed_setting
 };
 inline constexpr std::array<std::string_view, 15> counted_names{"passes",
-                                                                "full key maps",
+                                                                "lists with several files",
                                                                 "failed passes",
                                                                 "switches without some tombstones",
                                                                 "crashes during a pass",
@@ -44,7 +44,7 @@ inline constexpr std::array<std::string_view, 15> counted_names{"passes",
                                                                 "consumers that finished in time",
                                                                 "backups",
                                                                 "backups that missed tombstones",
-                                                                "former leaders with an open log"};
+                                                                "changed settings"};
 
 /// With `print`, each event is a line on the standard output.
 [[nodiscard]] seed_report run_history(std::uint64_t seed, bool print);

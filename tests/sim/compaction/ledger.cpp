@@ -6,11 +6,9 @@ namespace lance::sim::compaction {
 
 // A node without a cluster keeps its term, and gives the numbers of lost batches out again.
 void ledger::placed(batch_number number, term in_term, keyed_batch batch) {
-  batch.append_ns = world_.loop.now_ns();
   placed_[{number, in_term}] = std::move(batch);
 }
 
-// A batch that no producer has placed begins a term.
 void ledger::committed(const cluster::log_terms& terms, batch_number end) {
   for (; end_ < end; ++end_.value)
     if (const auto found = placed_.extract({end_, terms.before(batch_number{end_.value + 1})}))
@@ -39,13 +37,11 @@ void ledger::add(const keyed_batch& batch) {
       each.state = batch.commits ? outcome::committed : outcome::aborted;
 }
 
-void ledger::retain_from(const storage::log_place& start) {
-  if (start.number <= retention_start_)
+void ledger::retain_from(std::uint64_t first) {
+  if (first <= promised_from_)
     return;
   world_.count(counted::retention);
-  world_.told.note("retention: batch, record", {start.number.value, start.record.value});
-  retention_start_ = start.number;
-  promised_from_ = std::max(promised_from_, start.record.value);
+  promised_from_ = first;
 }
 
 void ledger::apply(key_table& table, std::uint64_t number) const {
@@ -91,8 +87,8 @@ void ledger::check_part(const storage::compacted_list& list, std::span<const std
 
 void ledger::check_removal(const storage::compacted_list& list, std::uint64_t number) {
   const auto& removed = rows_[number];
-  const auto age_ns = world_.loop.now_ns() - removed.append_ns;
-  world_.require(age_ns >= world_.settings.min_lag_ns, "a young record is removed", number);
+  const auto age_ns = world_.loop.clock.wall_ns() - removed.append_ns;
+  world_.require(age_ns >= world_.min_lag_ns, "a young record is removed", number);
   if (removed.state == outcome::aborted)
     return;
   world_.require(removed.state == outcome::committed, "an open record is removed", number);
@@ -101,8 +97,7 @@ void ledger::check_removal(const storage::compacted_list& list, std::uint64_t nu
   if (removed.what.is_marker() || is_superseded(number, list.mapped_end.value))
     return;
   world_.require(!removed.what.value, "the newest value of a key is removed", number);
-  world_.require(age_ns >= world_.settings.delete_retention_ns, "a young tombstone is removed",
-                 number);
+  world_.require(age_ns >= world_.delete_retention_ns, "a young tombstone is removed", number);
   world_.require(number < list.removed_tombstones_end.value,
                  "the list conceals a removed tombstone", number);
 }

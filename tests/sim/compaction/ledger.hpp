@@ -11,24 +11,9 @@
 #include "cluster/raft/log_terms.hpp"
 #include "storage/compaction/compacted_list.hpp"
 #include "tests/sim/compaction/environment.hpp"
+#include "tests/sim/node/payloads.hpp"
 
 namespace lance::sim::compaction {
-
-struct keyed_record {
-  std::optional<char> key{};
-  std::optional<std::string> value{}; ///< A tombstone has no value, and a marker no key either.
-  friend bool operator==(const keyed_record&, const keyed_record&) = default;
-
-  [[nodiscard]] bool is_marker() const noexcept { return !key && !value; }
-};
-
-struct keyed_batch {
-  std::vector<keyed_record> records{};
-  std::uint64_t producer = 0; ///< Only the batches and markers of transactions have a producer.
-  bool commits = false;
-  record_number deletes_before{};
-  std::uint64_t append_ns = 0;
-};
 
 /// The map has the number of the newest record of each key that is not deleted.
 using key_table = std::map<char, std::uint64_t>;
@@ -41,10 +26,9 @@ class ledger {
   void placed(batch_number number, term in_term, keyed_batch batch);
   /// A replica with these terms knows that the batches below `end` are committed.
   void committed(const cluster::log_terms& terms, batch_number end);
-  /// Retention may remove everything below this place.
-  void retain_from(const storage::log_place& start);
+  /// The records below this one are deleted.
+  void retain_from(std::uint64_t first);
 
-  [[nodiscard]] batch_number retention_start() const noexcept { return retention_start_; }
   [[nodiscard]] batch_number end_number() const noexcept { return end_; }
   [[nodiscard]] std::uint64_t end_record() const noexcept { return rows_.size(); }
   [[nodiscard]] const keyed_record& record(std::uint64_t number) const {
@@ -77,8 +61,7 @@ class ledger {
   environment& world_;
   std::map<std::pair<batch_number, term>, keyed_batch> placed_;
   batch_number end_{1};
-  std::vector<row> rows_; // The index is the record number.
-  batch_number retention_start_{1};
+  std::vector<row> rows_;           // The index is the record number.
   std::uint64_t deleted_end_ = 0;   // DeleteRecords has deleted the records below this number.
   std::uint64_t promised_from_ = 0; // Neither that nor retention touches the records from here on.
 };

@@ -11,21 +11,18 @@ constexpr std::uint64_t switch_ns_max = 60 * ms_in_ns;
 
 } // namespace
 
-void consumer::read(replica_reads& from) {
-  const auto reply = from.fetch(position_, world_.random.between(1, 12));
-  if (!reply)
-    return;
+void consumer::take(const fetch_reply& reply) {
   if (position_ == 0)
     began_ns_ = world_.loop.now_ns();
-  world_.told.note("consumer: from, next, end", {position_, reply->next, reply->stable_end});
-  for (const auto number : reply->records)
+  world_.told.note("consumer: from, next, end", {position_, reply.next, reply.stable_end});
+  for (const auto number : reply.records)
     ledger_.apply(table_, number);
-  position_ = reply->next;
+  position_ = reply.next;
   // A follower may lack the records that have superseded others in its snapshot.
-  end_ = std::max({end_, reply->stable_end, reply->mapped_end.value});
+  end_ = std::max({end_, reply.stable_end, reply.list.mapped_end.value});
   if (position_ < end_)
     return;
-  if (world_.loop.now_ns() + switch_ns_max <= began_ns_ + world_.settings.delete_retention_ns) {
+  if (world_.loop.now_ns() + switch_ns_max <= began_ns_ + world_.delete_retention_ns) {
     ledger_.check_table(table_, position_, "a consumer");
     world_.count(counted::consumer);
   }
@@ -33,20 +30,17 @@ void consumer::read(replica_reads& from) {
   position_ = 0;
 }
 
-void backup::read(replica_reads& from) {
-  const auto reply = from.fetch(position_, world_.random.between(1, 4));
-  if (!reply)
-    return;
-  world_.told.note("backup: from, next, end", {position_, reply->next, reply->stable_end});
-  if (watch_.missed(record_number{position_}, reply->clean_end, reply->removed_tombstones_end)) {
+void backup::take(const fetch_reply& reply) {
+  world_.told.note("backup: from, next, end", {position_, reply.next, reply.stable_end});
+  if (watch_.missed(record_number{position_}, reply.list.clean_end,
+                    reply.list.removed_tombstones_end)) {
     world_.count(counted::restarted_backup);
     return start_over();
   }
-  for (const auto number : reply->records)
+  for (const auto number : reply.records)
     ledger_.apply(table_, number);
-  position_ = reply->next;
-  end_ =
-      client::copy_end(end_.value_or(reply->stable_end), reply->lacks_records, reply->stable_end);
+  position_ = reply.next;
+  end_ = client::copy_end(end_.value_or(reply.stable_end), reply.lacks_records, reply.stable_end);
   if (position_ < *end_)
     return;
   ledger_.check_table(table_, position_, "a backup");

@@ -2,16 +2,27 @@
 #pragma once
 
 #include "client/records/tombstone_watch.hpp"
-#include "tests/sim/compaction/replica_reads.hpp"
+#include "tests/sim/compaction/ledger.hpp"
 
 namespace lance::sim::compaction {
+
+struct fetch_reply {
+  std::vector<std::uint64_t> records{};
+  std::uint64_t next = 0;
+  std::uint64_t stable_end = 0;
+  bool lacks_records = false; ///< Compaction has removed records in the range of the reply.
+  storage::compacted_list list{};
+};
 
 /// A consumer reads from the start to the end, from any replica, and then begins again. Its table
 /// must be right if it has finished within delete.retention.ms.
 class consumer {
  public:
+  static constexpr std::uint64_t fetch_bytes_max = 4000;
+
   consumer(environment& world, ledger& book) : world_(world), ledger_(book) {}
-  void read(replica_reads& from);
+  [[nodiscard]] std::uint64_t position() const noexcept { return position_; }
+  void take(const fetch_reply& reply);
 
  private:
   environment& world_;
@@ -26,8 +37,11 @@ class consumer {
 /// either incremental or a full one. Its table must be right however long it has taken.
 class backup {
  public:
+  static constexpr std::uint64_t fetch_bytes_max = 600;
+
   backup(environment& world, ledger& book) : world_(world), ledger_(book) {}
-  void read(replica_reads& from);
+  [[nodiscard]] std::uint64_t position() const noexcept { return position_; }
+  void take(const fetch_reply& reply);
 
  private:
   void start_over();

@@ -1,4 +1,4 @@
-// One shard of a running node, as actors/shard/storage_actor drives it. All its logs share one
+// One shard of a running node, as actors/shard/shard_storage drives it. All its logs share one
 // mailbox. A turn ticks the logs that are due, takes mail, and grants permits; its messages leave
 // when the machine has given it the CPU time for all that.
 #pragma once

@@ -6,15 +6,13 @@
 #include <map>
 #include <set>
 
+#include "cluster/raft/log_terms.hpp"
 #include "storage/log/log.hpp"
-#include "storage/remote/remote_row.hpp"
-#include "tests/sim/compaction/ledger.hpp"
+#include "storage/remote/segment_metadata.hpp"
+#include "tests/sim/node/payloads.hpp"
 #include "tests/sim/remote/environment.hpp"
 
 namespace lance::sim::remote {
-
-using compaction::keyed_batch;
-using compaction::keyed_record;
 
 class ledger {
  public:
@@ -24,10 +22,12 @@ class ledger {
   void placed(batch_number number, term in_term, keyed_batch batch);
   /// A replica with these terms knows that the batches below `end` are committed.
   void committed(const cluster::log_terms& terms, batch_number end);
-  /// Retention may remove the batches below this one.
+  /// From now on a record may be gone when a later one has its key.
+  void allow_compaction();
+  /// The batches below this one are deleted, which the deletion_checker has allowed.
   void retain_from(batch_number start);
   /// A node has begun to upload the object, or relies on it.
-  void stored(const storage::segment_key& key);
+  void stored(const storage::remote::segment_key& key);
 
   /// A majority is lost. The remaining replica has these terms, and commits from `fork` on again.
   void rewind(const cluster::log_terms& terms, batch_number fork);
@@ -35,10 +35,10 @@ class ledger {
   void skip_to(batch_number start, record_number record);
   /// The log was restored. `was_readable` tells which objects the restore must have used, and the
   /// records below `hidden` must not return.
-  void restored(const std::function<bool(const storage::segment_key&)>& was_readable,
+  void restored(const std::function<bool(const storage::remote::segment_key&)>& was_readable,
                 record_number hidden);
-  /// The first opening behind a restore decides where the log continues.
-  void opened(const storage::log& log);
+  /// The first opening behind a restore decides where the log continues, and returns true.
+  bool opened(const storage::log& log);
 
   void check_read(std::uint64_t number, const keyed_record& found);
   /// A reader has got none of the records [first, end).
@@ -52,6 +52,8 @@ class ledger {
   [[nodiscard]] std::uint64_t end_record() const noexcept { return end_record_; }
   /// Returns the last DeleteRecords since the last loss or restore.
   [[nodiscard]] record_number deleted_before() const noexcept { return deleted_; }
+  /// Returns the highest DeleteRecords of all times, which a restored log may contain.
+  [[nodiscard]] record_number ever_deleted() const noexcept { return ever_deleted_; }
 
  private:
   struct row {
@@ -70,15 +72,18 @@ class ledger {
   environment* world_;
   log_id log_;
   std::map<std::pair<batch_number, term>, keyed_batch> placed_;
-  std::map<std::uint64_t, row> rows_; // The key is the record number. Markers have no row.
+  std::map<std::uint64_t, row> entries_; // The key is the record number. Markers have no row.
   std::map<batch_number, std::uint64_t> first_records_;
-  std::set<storage::segment_key> objects_;
+  std::set<storage::remote::segment_key> objects_;
   batch_number begin_{1};
   batch_number end_{1};
   std::uint64_t end_record_ = 0;
   record_number deleted_;
+  record_number ever_deleted_;
   record_number hidden_;
   std::uint64_t inherited_end_ = 0; // The records below may be those of any earlier history.
+  batch_number retained_from_{1};
+  bool may_compact_ = false;
   bool awaits_opening_ = false;
 };
 

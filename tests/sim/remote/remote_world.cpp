@@ -21,35 +21,36 @@ constexpr std::uint64_t day_ns = 10 * s_in_ns;
 // history: the run may be one of a dead history. Returns the keys of the other objects.
 std::set<std::string> without_doubted_runs(std::set<std::string> keys, sim_store& store) {
   struct stored_run {
-    storage::segment_key last{};
-    std::uint64_t history = 0;
+    storage::remote::segment_key last{};
+    std::uint64_t epoch = 0;
     std::vector<std::string> keys{};
   };
   std::vector<stored_run> runs;
   for (const auto& [text, stored] : store.objects()) {
-    const auto key = storage::parse_segment_key(text);
+    const auto key = storage::remote::parse_segment_key(text);
     if (!key)
       continue;
     const auto bytes = as_bytes(stored);
-    const auto range =
-        storage::trailer_range(*key, bytes.size(), piece_bytes).value_or(storage::object_range{});
-    const auto trailer = storage::decode_trailer(bytes.subspan(range.position, range.bytes), *key);
+    const auto range = storage::remote::trailer_range(*key, bytes.size(), chunk_bytes)
+                           .value_or(storage::remote::object_range{});
+    const auto trailer =
+        storage::remote::decode_trailer(bytes.subspan(range.position, range.bytes), *key);
     if (!trailer)
       continue;
     if (runs.empty() || runs.back().last.log != key->log || runs.back().last.end < key->first)
       runs.emplace_back();
     auto& run = runs.back();
     run.last = run.last.end < key->end ? *key : run.last;
-    run.history = std::max(run.history, trailer->history);
+    run.epoch = std::max(run.epoch, trailer->epoch);
     run.keys.push_back(text);
   }
   std::map<log_id, std::uint64_t> highest;
   for (std::size_t at = 0; at + 1 < runs.size(); ++at) {
     auto& in_front = highest[runs[at].last.log];
-    if (runs[at].history < in_front && runs[at + 1].last.log == runs[at].last.log)
+    if (runs[at].epoch < in_front && runs[at + 1].last.log == runs[at].last.log)
       for (const auto& text : runs[at].keys)
         keys.erase(text);
-    in_front = std::max(in_front, runs[at].history);
+    in_front = std::max(in_front, runs[at].epoch);
   }
   return keys;
 }
@@ -78,7 +79,7 @@ class history {
   sim_store store_{world_};
   std::deque<site> sites_;
   site* owner_ = nullptr; // The operator wants this site to own the bucket.
-  std::optional<course_host> restorer_;
+  std::optional<task_host> restorer_;
   bool harms_objects_ = false;
 };
 
@@ -103,19 +104,19 @@ void history::choose_settings() {
   world_.state_ns = world_.some_ns(300, 700);
   world_.requests_per_fault = 10U << world_.random.below(6);
   harms_objects_ = !world_.compacts && world_.one_in(3);
-  auto& remote = world_.remote;
-  remote.uploads = true;
-  remote.frees_disk = !world_.compacts;
-  remote.local_age_ns = world_.compacts ? 0 : world_.some_ns(1, 600);
-  remote.lag_ns = world_.one_in(4) ? remote.local_age_ns : 0;
-  remote.lag_bytes = remote.lag_ns != 0 ? wire::endless_remote_lag : 0;
-  remote.segment_ns = world_.some_ns(400, 900);
-  world_.settings.min_dirty_ratio = static_cast<double>(world_.random.below(7)) / 10;
+  world_.switches = !world_.compacts && world_.one_in(3);
+  world_.first_switch_ns = world_.one_in(2) ? 0 : world_.some_ns(2000, 4000);
+  if (world_.switches && !world_.one_in(3)) { // The store works, so keep-for must not give way.
+    world_.requests_per_fault = ~std::uint64_t{0};
+    harms_objects_ = false;
+  }
+  world_.bucket = {
+      .has_bucket = true, .copy_all = world_.compacts, .segment_s = world_.random.between(1, 2)};
 }
 
 seed_report history::run() {
-  work(1500, 2800);
-  for (int round = 0; round < 2 && world_.one_in(2) && replace_owner(); ++round)
+  world_.switches ? work(3000, 6000) : work(2000, 3500);
+  for (int round = 0; round < 2 && !world_.switches && world_.one_in(2) && replace_owner(); ++round)
     work(500, 1500);
   finish();
   return {world_.told.hash(), world_.told.events(), world_.events, world_.broken.first()};
@@ -163,12 +164,13 @@ void history::harm() {
     world_.told.note("the store is away", {});
     store_.away_until_ns = world_.loop.now_ns() + world_.some_ns(100, 1500);
   } else if (kind == 1 && is_calm && owner_ == &sites_.front() && !owner_->is_replaced &&
-             owner_->tables.table.has_bucket()) {
+             has_state(*owner_)) { // Without a state, nothing proves whose the objects are.
     world_.told.note("the owner is lost, or is another cluster", {});
     world_.count(counted::harmed_owner);
-    store_.objects().erase(cluster::owner_key);
+    store_.objects().erase(cluster::remote::owner_key);
     if (world_.one_in(2))
-      store_.objects()[cluster::owner_key] = cluster::owner_text({{std::byte{98}}, owner_->id});
+      store_.objects()[cluster::remote::owner_key] =
+          cluster::remote::owner_text({{std::byte{98}}, owner_->id});
   } else if (kind < 10 && harms_objects_ && is_calm) {
     store_.harm_segment();
   } else {
@@ -179,7 +181,7 @@ void history::harm() {
 // -- restores ------------------------------------------------------------------------------------
 
 bool history::has_state(const site& of) {
-  const auto folder = cluster::folder_of_states(of.id, cluster::meta_state_log);
+  const auto folder = cluster::remote::folder_of_states(of.id, cluster::remote::meta_state_log);
   const auto found = store_.objects().lower_bound(folder);
   return found != store_.objects().end() && found->first.starts_with(folder);
 }
@@ -187,8 +189,8 @@ bool history::has_state(const site& of) {
 // Returns the DeleteRecords that the newest stored state has, if that state has the present topic.
 record_number history::stored_first_record(const site& of) {
   const auto& [key, bytes] = *std::prev(store_.objects().lower_bound(
-      cluster::folder_of_states(of.id, cluster::meta_state_log) + '~'));
-  const auto state = decode_state(as_bytes(bytes), *cluster::parse_state_key(key)).value();
+      cluster::remote::folder_of_states(of.id, cluster::remote::meta_state_log) + '~'));
+  const auto state = decode_state(as_bytes(bytes), *cluster::remote::parse_state_key(key)).value();
   cluster::testing::meta_tables tables;
   tables.apply(state.entries);
   return tables.table.first_record(of.placement()->log);
@@ -198,7 +200,8 @@ record_number history::stored_first_record(const site& of) {
 site* history::restore(bool is_last) {
   auto& source = *owner_;
   auto& made = sites_.emplace_back(world_, store_, static_cast<std::uint8_t>(sites_.size() + 1));
-  auto& target = made.add_machine();
+  auto& target = made.add_node();
+  LANCE_CHECK(target.disk.make_directories(data_directory).has_value());
   const auto log = source.placement()->log;
   // A lost majority may have undone the deletion since that state.
   const auto hidden = std::min(stored_first_record(source), source.tables.table.first_record(log));
@@ -208,21 +211,21 @@ site* history::restore(bool is_last) {
   restorer_.emplace(world_, store_, target.disk, made.id, [this](const auto&) {
     world_.require(false, "the bucket is changed by restore", sites_.size());
   });
-  cluster::store_result<cluster::restored_cluster> restored =
-      tl::unexpected{cluster::store_failure{}};
+  cluster::remote::store_result<cluster::remote::restored_cluster> restored =
+      tl::unexpected{cluster::remote::store_failure{}};
   {
-    auto course = restore_cluster(restorer_->loop(), *restorer_, target.disk,
-                                  {target.id, data_directory, 1, piece_bytes, world_.compacts});
-    course.begin();
-    while (!course.ended() && !world_.broken.any())
+    auto coroutine = restore_cluster(restorer_->loop(), *restorer_, target.disk,
+                                     {target.id, data_directory, 1, chunk_bytes, world_.compacts});
+    coroutine.begin();
+    while (!coroutine.ended() && !world_.broken.any())
       step();
-    if (course.ended())
-      restored = course.await_resume();
+    if (coroutine.ended())
+      restored = coroutine.await_resume();
   }
   restorer_.reset();
   source.is_watched = false;
   if (!restored) {
-    world_.require(restored.error().fault == cluster::store_fault::unreachable,
+    world_.require(restored.error().fault == cluster::remote::store_fault::unreachable,
                    "a restore fails: " + restored.error().sentence, sites_.size());
     return nullptr;
   }
@@ -318,7 +321,7 @@ void history::finish() {
     from.read_again();
     return run_until([&] { return from.has_read_all() ? "" : "a consumer cannot read the log"; });
   };
-  if (!run_until(unfinished) || !read_all(last))
+  if (!run_until(unfinished) || !read_all(last) || last.is_mixed())
     return;
   site* drill = nullptr;
   if (run_until([&] {

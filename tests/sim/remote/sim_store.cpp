@@ -4,15 +4,15 @@
 
 namespace lance::sim::remote {
 
-using cluster::store_fault;
-using cluster::store_outcome;
-using cluster::store_request;
-using cluster::store_verb;
+using cluster::remote::store_fault;
+using cluster::remote::store_outcome;
+using cluster::remote::store_request;
+using cluster::remote::store_verb;
 
 namespace {
 
 store_outcome failure(store_fault kind) {
-  return tl::unexpected{cluster::store_failure{kind, "the simulated store fails"}};
+  return tl::unexpected{cluster::remote::store_failure{kind, "the simulated store fails"}};
 }
 
 } // namespace
@@ -25,6 +25,7 @@ void sim_store::send(const uuid& cluster, store_request request, const answer_si
                                                      : fate::usual;
   if (world_.loop.now_ns() < away_until_ns)
     how = fate::lost;
+  has_failed = has_failed || how != fate::usual;
   const bool changes = request.verb == store_verb::put || request.verb == store_verb::remove;
   if (changes && (how == fate::late || how == fate::repeated)) {
     ++late_;
@@ -52,7 +53,7 @@ store_outcome sim_store::perform(const uuid& cluster, const store_request& reque
   const auto found = objects().find(request.key);
   if (found != objects().end() && request.offset &&
       *request.offset + request.length > found->second.size())
-    return failure(store_fault::wrong_answer);
+    return failure(store_fault::invalid_response);
   if (request.verb == store_verb::put)
     stored_.insert(request.key);
   if (request.verb == store_verb::remove && found != objects().end()) {
@@ -71,10 +72,11 @@ void sim_store::harm_segment() {
     return;
   const auto at = std::next(objects().begin(),
                             static_cast<std::ptrdiff_t>(world_.random.below(objects().size())));
-  if (!storage::parse_segment_key(at->first))
+  if (!storage::remote::parse_segment_key(at->first))
     return;
   world_.told.note("the store harms " + at->first, {});
   world_.count(counted::harmed_object);
+  has_failed = true;
   removed_by_.emplace(at->first, uuid{});
   if (world_.one_in(2))
     at->second[world_.random.below(at->second.size())] ^= 1;
@@ -89,7 +91,7 @@ bool sim_store::is_excused(const std::string& key, const uuid& cluster) const {
 
 // -- the host ------------------------------------------------------------------------------------
 
-void course_host::start(store_request request, std::function<void(store_outcome)> done) {
+void task_host::start(store_request request, std::function<void(store_outcome)> done) {
   if (request.verb == store_verb::put) {
     std::vector<std::byte> bytes(request.content.size());
     const auto sum = request.content.md5;
@@ -103,7 +105,8 @@ void course_host::start(store_request request, std::function<void(store_outcome)
     return;
   if (request.verb == store_verb::put || request.verb == store_verb::remove)
     judge_(request);
-  const bool reads_owner = request.verb == store_verb::get && request.key == cluster::owner_key;
+  const bool reads_owner =
+      request.verb == store_verb::get && request.key == cluster::remote::owner_key;
   store_.send(cluster_, std::move(request),
               [self = std::weak_ptr{self_}, reads_owner, asked_ns = world_.loop.now_ns(),
                reply = std::move(done)](store_outcome answer) {
@@ -113,31 +116,31 @@ void course_host::start(store_request request, std::function<void(store_outcome)
               });
 }
 
-void course_host::note_owner(std::uint64_t asked_ns, const store_outcome& answer) {
+void task_host::note_owner(std::uint64_t asked_ns, const store_outcome& answer) {
   if (asked_ns < owner_asked_ns_ || (!answer && answer.error().fault != store_fault::missing))
     return;
   owner_asked_ns_ = asked_ns;
-  const auto owner = answer ? cluster::parse_owner(as_text(answer->bytes)) : std::nullopt;
+  const auto owner = answer ? cluster::remote::parse_owner(as_text(answer->bytes)) : std::nullopt;
   owner_is_own_ = owner && owner->cluster == cluster_;
 }
 
-bool course_host::has_seen_own_owner() const {
+bool task_host::has_seen_own_owner() const {
   return owner_is_own_ &&
          world_.loop.now_ns() < owner_asked_ns_ + 2 * world_.state_ns + 60 * s_in_ns;
 }
 
-void course_host::end_turn() {
+void task_host::end_turn() {
   const auto now_ns = world_.loop.now_ns();
   if (loop_.next_turn_ns() <= now_ns)
     loop_.turn();
   const auto due_ns = loop_.next_turn_ns();
-  if (due_ns == cluster::forever_ns || (due_ns >= timer_ns_ && timer_ns_ > now_ns))
+  if (due_ns == runtime::forever_ns || (due_ns >= timer_ns_ && timer_ns_ > now_ns))
     return;
   timer_ns_ = due_ns;
   timers_.after(due_ns - now_ns, [] {});
 }
 
-void course_host::submit(cluster::work_class /*kind*/, runtime::blocking_job& job) {
+void task_host::submit(runtime::work_class /*kind*/, runtime::blocking_job& job) {
   jobs_[&job] = ++submitted_;
   timers_.after(world_.some_ns(0, world_.fault(40) ? 100 : 1), [this, &job, number = submitted_] {
     if (const auto found = jobs_.find(&job); found == jobs_.end() || found->second != number)
@@ -148,7 +151,7 @@ void course_host::submit(cluster::work_class /*kind*/, runtime::blocking_job& jo
   });
 }
 
-void course_host::withdraw(runtime::blocking_job& job) {
+void task_host::withdraw(runtime::blocking_job& job) {
   jobs_.erase(&job);
 }
 

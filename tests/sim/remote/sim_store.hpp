@@ -1,5 +1,5 @@
 // The simulated store loses, delays and repeats requests. A process reaches it through a
-// course_host, which also drives the process's courses and their workers.
+// task_host, which also drives the process's tasks and their workers.
 #pragma once
 
 #include <map>
@@ -13,12 +13,12 @@ namespace lance::sim::remote {
 
 class sim_store {
  public:
-  using answer_sink = std::function<void(cluster::store_outcome)>;
+  using answer_sink = std::function<void(cluster::remote::store_outcome)>;
 
   explicit sim_store(environment& world) : world_(world) {}
 
   /// The content of the request is in memory. `done` is called once, and not within this call.
-  void send(const uuid& cluster, cluster::store_request request, const answer_sink& done);
+  void send(const uuid& cluster, cluster::remote::store_request request, const answer_sink& done);
   /// The store loses the object of a segment, or flips one of its bits.
   void harm_segment();
 
@@ -29,9 +29,11 @@ class sim_store {
   [[nodiscard]] bool has_late_requests() const noexcept { return late_ > 0; }
 
   std::uint64_t away_until_ns = 0;
+  bool has_failed = false; ///< A request has failed, or an object was harmed.
 
  private:
-  cluster::store_outcome perform(const uuid& cluster, const cluster::store_request& request);
+  cluster::remote::store_outcome perform(const uuid& cluster,
+                                         const cluster::remote::store_request& request);
 
   environment& world_;
   cluster::testing::kept_bucket bucket_;
@@ -41,29 +43,29 @@ class sim_store {
 };
 
 /// Nothing of a host happens after its end, except the requests that it has sent.
-class course_host final : public cluster::object_store, private cluster::course_workers {
+class task_host final : public cluster::remote::object_store, private runtime::task_workers {
  public:
   /// The host shows each PUT and DELETE to this function, before the request leaves.
-  using change_judge = std::function<void(const cluster::store_request&)>;
+  using change_judge = std::function<void(const cluster::remote::store_request&)>;
 
-  course_host(environment& world, sim_store& store, const sim_disk& disk, uuid cluster,
-              change_judge judge)
+  task_host(environment& world, sim_store& store, const sim_disk& disk, uuid cluster,
+            change_judge judge)
       : world_(world), store_(store), disk_(disk), cluster_(cluster), judge_(std::move(judge)),
         timers_(world.loop), loop_(world.loop.clock, *this) {}
 
-  void start(cluster::store_request request,
-             std::function<void(cluster::store_outcome)> done) override;
+  void start(cluster::remote::store_request request,
+             std::function<void(cluster::remote::store_outcome)> done) override;
   /// The owner calls the function after each event.
   void end_turn();
 
-  [[nodiscard]] cluster::course_loop& loop() noexcept { return loop_; }
+  [[nodiscard]] runtime::task_scheduler& loop() noexcept { return loop_; }
   /// Returns whether the newest answer about `owner` names this cluster, and has not expired.
   [[nodiscard]] bool has_seen_own_owner() const;
 
  private:
-  void submit(cluster::work_class kind, runtime::blocking_job& job) override;
+  void submit(runtime::work_class kind, runtime::blocking_job& job) override;
   void withdraw(runtime::blocking_job& job) override;
-  void note_owner(std::uint64_t asked_ns, const cluster::store_outcome& answer);
+  void note_owner(std::uint64_t asked_ns, const cluster::remote::store_outcome& answer);
 
   environment& world_;
   sim_store& store_;
@@ -71,13 +73,13 @@ class course_host final : public cluster::object_store, private cluster::course_
   uuid cluster_;
   change_judge judge_;
   mortal_timers timers_;
-  cluster::course_loop loop_;
+  runtime::task_scheduler loop_;
   std::map<runtime::blocking_job*, std::uint64_t> jobs_; // The value tells reused addresses apart.
   std::uint64_t submitted_ = 0;
-  std::uint64_t timer_ns_ = cluster::forever_ns;
+  std::uint64_t timer_ns_ = runtime::forever_ns;
   std::uint64_t owner_asked_ns_ = 0;
   bool owner_is_own_ = false;
-  std::shared_ptr<course_host*> self_ = std::make_shared<course_host*>(this);
+  std::shared_ptr<task_host*> self_ = std::make_shared<task_host*>(this);
 };
 
 } // namespace lance::sim::remote

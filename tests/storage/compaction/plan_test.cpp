@@ -52,6 +52,18 @@ TEST_CASE("compaction plan: says what dirty records wait for") {
   CHECK(given.plan(1).state == state::min_lag);
 }
 
+TEST_CASE("compaction plan: restored files wait for min.compaction.lag.ms") {
+  planned_log given;
+  given.settings.min_lag_ns = 12 * s_in_ns;
+  CHECK(given.plan(0).state == wire::compaction_state::clean);
+  given.input.list.clean_end = given.input.list.mapped_end = record_number{};
+  given.bounds.deleted_before = record_number{1};
+  CHECK(given.plan(0).state == wire::compaction_state::min_lag);
+  CHECK(given.plan(0).due_in_ns == 3 * s_in_ns);
+  given.now = {13 * s_in_ns, 13 * s_in_ns};
+  CHECK(given.plan(0).due());
+}
+
 TEST_CASE("compaction plan: each cause makes a pass due, and that pass ends it") {
   planned_log given;
   given.add_segment();

@@ -39,21 +39,21 @@ struct remote_scene {
       bench.end_segment();
       const auto source = log().source_of_object(batch_number{number - 11}).value();
       CHECK(source.previous_crc ==
-            (rows.empty() ? std::nullopt : std::optional{rows.back().last_crc}));
-      rows.push_back(bucket.upload(files, source).value().row);
+            (entries.empty() ? std::nullopt : std::optional{entries.back().last_crc}));
+      entries.push_back(bucket.upload(files, source).value().metadata);
     }
   }
 
   storage::log& log() { return bench.log(); }
   static byte_offset offset_of(std::uint64_t number) { return byte_offset{(number - 1) * 188}; }
 
-  bool run(remote_job job) {
+  bool run(storage::remote::manifest_job job) {
     const auto done = job.run(files);
     log().finish_remote_job(job);
     return done.has_value();
   }
   bool add_rows(std::ptrdiff_t from, std::ptrdiff_t to) {
-    return run(log().begin_offload({rows.begin() + from, rows.begin() + to}).value());
+    return run(log().begin_offload({entries.begin() + from, entries.begin() + to}).value());
   }
   bool trim(std::uint64_t start = 1) {
     if (log().has_remote_job(batch_number{start}) &&
@@ -70,7 +70,7 @@ struct remote_scene {
     bench.stop();
     const auto plan = plan_remote_repair(files, directory, restored).value();
     REQUIRE_FALSE(plan.problem.empty());
-    REQUIRE(write_remote_list(files, directory, plan.log, plan.rows, plan.border));
+    REQUIRE(storage::remote::write_manifest(files, directory, plan.log, plan.entries, plan.border));
     REQUIRE(plan_remote_repair(files, directory).value().problem.empty());
     reopen();
     REQUIRE(log().state() == log_state::open);
@@ -125,12 +125,12 @@ struct remote_scene {
 
   sim_disk files;
   runtime::manual_clock cache_clock;
-  piece_cache cache{files, cache_clock, "cache", MiB};
+  storage::remote::chunk_cache cache{files, cache_clock, "cache", MiB};
   patient_helper thread;
   background_loads loads{thread};
   log_bench bench{files, lone(), [this] { return files.step() || run_load(); }};
   memory_bucket bucket;
-  std::vector<remote_row> rows;
+  std::vector<storage::remote::segment_metadata> entries;
   std::map<std::uint64_t, std::uint64_t> appended_ns;
 };
 
@@ -139,26 +139,26 @@ struct remote_scene {
 TEST_CASE("remote part: readers get all batches, one piece at a time") {
   remote_scene here;
   CHECK(here.log().plan_offload(here.log().now(), {.max_bytes = 2 * 3600}).value == 37);
-  CHECK(here.log().begin_offload({here.rows[1]}).error().code == errc::invalid_request);
+  CHECK(here.log().begin_offload({here.entries[1]}).error().code == errc::invalid_request);
   REQUIRE((here.offload(0, 1) && here.offload(1, 3)));
   here.reopen();
   auto& log = here.log();
   auto& part = *log.remote();
   CHECK((log.first_number().value == 1 && log.start_number().value == 37));
   CHECK((log.disk_bytes() == 2 * 3600 && log.total_bytes() == 5 * 3600));
-  CHECK(log.source_of_object(batch_number{37}).value().previous_crc == here.rows[2].last_crc);
+  CHECK(log.source_of_object(batch_number{37}).value().previous_crc == here.entries[2].last_crc);
   CHECK(part.glance_at(log.first_offset()).value().appended.wall_ns == here.appended_ns[1]);
-  CHECK(part.row_with(record_number{20}) == here.rows[1]);
+  CHECK(part.row_with(record_number{20}) == here.entries[1]);
   CHECK(log.find_time(here.appended_ns[40]).value().number.value == 40);
   CHECK(log.find_record(record_number{20}).error().code == errc::not_here);
 
   const auto found = here.awaited([&] { return log.find_record(record_number{16}); }).value();
-  CHECK(here.cache.counts().loaded_pieces == 1);
+  CHECK(here.cache.counts().loaded_chunks == 1);
   CHECK(here.read(found, 10'000).value().size() == 3 * 188);
   CHECK(part.wishes_ahead(here.offset_of(17), here.offset_of(18)).empty());
   const auto wishes = part.wishes_ahead(here.offset_of(18), here.offset_of(19));
   REQUIRE(wishes.size() == 3); // Two pieces of this segment follow, and then the next trailer.
-  CHECK(wishes[2].row == here.rows[2]);
+  CHECK(wishes[2].metadata == here.entries[2]);
 
   here.files.inode("cache/" + here.files.list("cache").value().back()).flip(150, 0);
   CHECK(here.read(found, 188).error().code == errc::log_opening);
@@ -172,7 +172,7 @@ TEST_CASE("remote part: rows, indexes and files of pieces come through backgroun
   here.load_in_background();
   CHECK(is_loading(here.log().remote()->row_with(record_number{20})));
   CHECK(here.read_all() == 60);
-  CHECK(here.cache.counts().loaded_pieces == 12);
+  CHECK(here.cache.counts().loaded_chunks == 12);
 }
 
 TEST_CASE("remote part: lookups by time load one piece, and pass over deleted records") {
@@ -191,7 +191,7 @@ TEST_CASE("remote part: lookups by time load one piece, and pass over deleted re
   CHECK(by_record_time(30) == 15);
   CHECK(newest().first.number.value == 15);
   CHECK(newest().second.entry.original_end() == here.offset_of(17));
-  CHECK(here.cache.counts().loaded_pieces == 1);
+  CHECK(here.cache.counts().loaded_chunks == 1);
   for (const std::uint64_t number : {1U, 12U, 13U, 23U, 36U, 37U})
     CHECK(here.number([&] { return log.find_time(here.appended_ns[number] - 1); }) == number);
 
@@ -217,11 +217,16 @@ TEST_CASE("remote part: retention drops rows first, then segments, and the part 
   CHECK(plan({.max_bytes = 3 * 3600}) == 2);
   CHECK(plan({.max_age_ns = 30 * s_in_ns}) == 2);
   CHECK(plan({.max_bytes = 3600}) == 4);
+  const auto payload = log.retained_at(0).end_offset.value - log.retained_at(0).first_offset.value;
+  CHECK(plan({0, 3 * payload, true}) == 2);
+  CHECK(plan({0, 3 * payload + 1, true}) == 1);
+  CHECK(plan({0, 3 * payload, true, 2 * payload + 1}) == 0);
+  CHECK(plan({0, 1, true}) == 4);
   CHECK(log.deleted_by(log.now(), {.max_bytes = 3600}).records == 48);
   CHECK(log.retained_bytes(1, 4) == 3 * 3600);
   CHECK(log.retained_prefix(5, [](const auto& each) { return each.end_record.value <= 30; }) == 2);
   log.set_compaction(wire::compaction_settings{});
-  CHECK_FALSE(log.begin_offload({here.rows[3]}));
+  CHECK_FALSE(log.begin_offload({here.entries[3]}));
   log.set_compaction(std::nullopt);
 
   CHECK(log.take_before(batch_number{49}).empty());
@@ -275,7 +280,7 @@ TEST_CASE("remote part: a list in doubt keeps all segments, and a full disk give
 
 TEST_CASE("remote part: a list that is lost or does not fit never passes for retention") {
   remote_scene here;
-  const auto path = remote_list_path(directory);
+  const auto path = storage::remote::manifest_path(directory);
   REQUIRE(here.offload(0, 3));
   const auto older = here.files.content(path);
   REQUIRE(here.offload(3, 4));
@@ -285,7 +290,7 @@ TEST_CASE("remote part: a list that is lost or does not fit never passes for ret
     here.reopen();
     CHECK(here.log().find_record(record_number{20}).error().code == errc::corrupt);
     CHECK(here.log().damage().size() == 1);
-    CHECK(here.log().retained_at(1) == here.rows[0].facts);
+    CHECK(here.log().retained_at(1) == here.entries[0].facts);
     here.repair();
   }
   SECTION("the list is missing") {
@@ -309,20 +314,22 @@ TEST_CASE("remote part: a list that is lost or does not fit never passes for ret
 
   // A restore has the lost rows again. Its last row must not move the border.
   here.bench.stop();
-  const auto restore = [&](log_id log, const std::vector<remote_row>& rows) {
-    REQUIRE(write_remote_list(here.files, "restored", log, rows, end_place(rows.back().facts)));
+  const auto restore = [&](log_id log,
+                           const std::vector<storage::remote::segment_metadata>& entries) {
+    REQUIRE(storage::remote::write_manifest(here.files, "restored", log, entries,
+                                            end_place(entries.back().facts)));
     return plan_remote_repair(here.files, directory, "restored");
   };
-  REQUIRE(here.files.make_directories(remote_directory("restored")));
-  CHECK(restore(log_id{8}, here.rows).error().code == errc::invalid_request);
-  auto overlapping = here.rows[3];
+  REQUIRE(here.files.make_directories(storage::remote::manifest_directory("restored")));
+  CHECK(restore(log_id{8}, here.entries).error().code == errc::invalid_request);
+  auto overlapping = here.entries[3];
   ++overlapping.facts.id.first.value;
   CHECK(restore(log_id{7}, {overlapping}).error().code == errc::invalid_request);
-  auto foreign = here.rows[1]; // The row fits into an empty list, but lacks a shared place.
+  auto foreign = here.entries[1]; // The row fits into an empty list, but lacks a shared place.
   ++foreign.facts.id.first.value;
   --foreign.facts.batches;
   CHECK(restore(log_id{7}, {foreign}).error().code == errc::invalid_request);
-  REQUIRE(restore(log_id{7}, here.rows));
+  REQUIRE(restore(log_id{7}, here.entries));
   here.repair("restored");
   CHECK((missing_records(here.log()) == 0 && here.log().border().value == 49));
   CHECK(here.read_all() == 60);
@@ -332,7 +339,7 @@ TEST_CASE("remote part: retention passes the gap of a repair only with a segment
   remote_scene here;
   REQUIRE(here.offload(0, 4));
   for (const std::uint64_t row : {1U, 2U})
-    here.files.inode(remote_list_path(directory)).flip(64 + row * 200 + 9, 0);
+    here.files.inode(storage::remote::manifest_path(directory)).flip(64 + row * 200 + 9, 0);
   here.repair();
   const auto start_for = [&](std::uint64_t age_s) {
     const auto plan = here.log().plan_retention(here.log().now(), {.max_age_ns = age_s * s_in_ns});
@@ -349,7 +356,7 @@ TEST_CASE("restored log: opens with a gap and a deletion, and continues behind i
   remote_scene here;
   here.bench.stop();
   const restored_log what{.log = log_id{7},
-                          .rows = {here.rows[0], here.rows[2], here.rows[3]},
+                          .entries = {here.entries[0], here.entries[2], here.entries[3]},
                           .first_kept = record_number{5}};
   CHECK(write_restored_log(here.files, directory, what).error().code == errc::invalid_request);
   for (const auto& path : here.files.files())

@@ -94,7 +94,7 @@ TEST_CASE("a copied log rolls at its sizes, and allocates little beyond them") {
     return the.bench.last.grant.roll_at;
   };
   CHECK(roll_at({.segment_bytes = 1 * MiB, .uploads = true}) == 1 * MiB);
-  CHECK(roll_at({.segment_bytes = 1 * MiB, .deletes_remote_part = true}) == 32 * MiB);
+  CHECK(roll_at({.segment_bytes = 1 * MiB, .has_ended = true}) == 32 * MiB);
   CHECK(roll_at({.local_bytes = 16 * MiB, .uploads = true, .frees_disk = true}) == 4 * MiB);
   for (std::uint64_t batches = 1; batches <= 80; ++batches) {
     the.bench.append_durably(1, 200 * KiB);

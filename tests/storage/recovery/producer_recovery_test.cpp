@@ -487,3 +487,26 @@ TEST_CASE("a replica that waits long at a stop leaves its producers to the next 
   REQUIRE(bench.open());
   CHECK(bench.front().judge({5, 0, 1}, 0).verdict == producer_verdict::duplicate);
 }
+
+TEST_CASE("a log that waits long at a stop leaves its last segment to the next start",
+          "[producers]") {
+  const bool late = GENERATE(false, true);
+  sim_disk files;
+  patient_helper helper;
+  log_bench bench{files, {}, [&] { return files.step() || helper.run_next(); }};
+  bench.environment().helper = &helper;
+  REQUIRE(bench.open());
+  bench.stamp = {5, 0, 1};
+  bench.append_durably(1, 100);
+  bench.tick();
+  bench.settle();
+  bench.log().close();
+  bench.clock.advance_ns((late ? 11 : 9) * s_in_ns);
+  bench.close();
+  CHECK(files.exists(file_name) == !late); // It is the first step of a close.
+  files.crash();
+  REQUIRE(bench.open());
+  CHECK(bench.log().state() == log_state::open);
+  CHECK(bench.log().durable_next() == batch_number{2});
+  CHECK(bench.front().judge({5, 0, 1}, 0).verdict == producer_verdict::duplicate);
+}

@@ -174,3 +174,24 @@ TEST_CASE("retention: a limit of size makes segments a quarter of it", "[retenti
   CHECK(roll_position(size(64 * MiB), chosen) == 16 * MiB);
   CHECK(roll_position(size(100 * GiB), chosen) == chosen.segment_bytes);
 }
+
+TEST_CASE("retention: a lower bound deletes only while its size remains", "[retention]") {
+  const std::vector<shape> log{{0, 100, 50}, {100, 200, 50}, {200, 900, 50}, {900, 990, 20}};
+  const auto at_least = [&](std::uint64_t bytes, std::uint64_t step = 0) {
+    return plan(log, {0, bytes, true, step});
+  };
+  CHECK(at_least(121) == retention_plan{0, false});
+  CHECK(at_least(120) == retention_plan{1, false});
+  CHECK(at_least(1) == retention_plan{3, false});
+  CHECK(at_least(70, 101) == retention_plan{0, false});
+  CHECK(at_least(70, 100) == retention_plan{2, false});
+  CHECK(plan(log, {850 * s_in_ns, 1000, true}).drop == 1); // The age holds regardless.
+}
+
+TEST_CASE("retention: headers and compacted batches do not count for a lower bound",
+          "[retention]") {
+  const retention_policy policy{0, 100, true};
+  CHECK(expires_by_size(policy, {}, {500, 500}, {100, 100}));
+  CHECK_FALSE(expires_by_size(policy, {}, {500, 500}, {400, 99}));
+  CHECK_FALSE(expires_by_size(policy, {}, {500, 500}, {99, 400}));
+}

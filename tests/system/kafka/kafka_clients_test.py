@@ -210,6 +210,7 @@ class OneNode(harness.Test):
         change("cleanup.policy", "delete", AlterConfigOpType.SUBTRACT)
         (told,) = self.lnc("--json", "topic", "describe", topic).json_lines()
         self.assertEqual(told["settings"], {"cleanup.policy": "compact",
+                                            "lance.retention.rule": "at-least",
                                             "retention.bytes": "1000000", "retention.ms": "3600000"})
         self.assertEqual(told["retention"], {"max_age_secs": 0, "max_bytes": 0})
         self.broker.cluster.barrier()

@@ -41,7 +41,7 @@ class RollingTopic:
     """The topic has segments of 4 MiB, and connections of its own for use by one thread."""
 
     def __init__(self, site: Site, name: str, max_bytes: int = 16 * MIB, leader: int = 1) -> None:
-        create(site, name, {"retention.bytes": max_bytes}, leader)
+        create(site, name, {"retention.bytes": max_bytes, "lance.retention.rule": "at-most"}, leader)
         self.name, self.leader = name, site.cluster[leader]
         self.kafka = Endpoint(self.leader.server)
         self.written: dict[int, bytes] = {}  # committed values by offset

@@ -49,6 +49,19 @@ def section(**keys):
                                   for name, value in keys.items() if value is not None)
 
 
+def doctor(settings, data_dir, env=None):
+    """Runs `lance doctor` with these keys of [remote], and returns its bucket checks by name."""
+    config = os.path.join(harness.temp_dir(), "lance.toml")
+    with open(config, "w", encoding="utf-8") as file:
+        file.write(harness.SMALL_SEGMENTS + section(**settings))
+    ran = harness.run(harness.program("lance"), "doctor", "--json", "--listen", "127.0.0.1:0",
+                      "--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0", "--data-dir", data_dir,
+                      "--config", config, env=env, timeout=300)
+    assert SECRET not in ran.text + ran.errors, ran
+    return {each["name"]: each for each in ran.json_lines()[0]["checks"]
+            if each["name"].startswith("bucket")}
+
+
 class Server:
     """A server with one bucket, whose objects outlive its process. Keys are those below PREFIX.
 
@@ -58,7 +71,7 @@ class Server:
     def __init__(self, kind=None, root=None, tls=None, host="127.0.0.1"):
         self.host = host
         self.kind = kind or os.environ.get("LANCE_S3", "versitygw")
-        self.binary = {"versitygw": versitygw, "minio": minio}[self.kind]()
+        self.binary = self._install()
         self.root = root or harness.temp_dir()
         self.port = clusters.free_ports(1)[0]
         self.process = None
@@ -93,6 +106,9 @@ class Server:
 
     # --- the process ---------------------------------------------------------------------------
 
+    def _install(self):
+        return {"versitygw": versitygw, "minio": minio}[self.kind]()
+
     def _command(self):
         address = f"{self.host}:{self.port}"
         if self.kind == "minio":
@@ -104,14 +120,17 @@ class Server:
         return ["--access", KEY, "--secret", SECRET, "--port", address, "--keep-alive", "--quiet",
                 "--virtual-domain", "localhost", *(tls if self.ca else ()), "posix", self.data], {}
 
+    def _spawn(self, command, environment):
+        with open(self.log_path, "ab") as log:
+            return subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                env={"HOME": self.root, "AWS_EC2_METADATA_DISABLED": "true", **environment},
+                preexec_fn=lambda: _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0))
+
     def start(self):
         """Returns when the bucket exists. The server ends with the thread that calls this."""
         words, environment = self._command()
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(
-                [self.binary, *words], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                env={"HOME": self.root, "AWS_EC2_METADATA_DISABLED": "true", **environment},
-                preexec_fn=lambda: _libc.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0))
+        self.process = self._spawn([self.binary, *words], environment)
 
         def log_tail():
             with open(self.log_path, encoding="utf-8", errors="replace") as log:
@@ -186,6 +205,10 @@ class Server:
         if status >= 300:
             raise AssertionError(f"{arguments}: {status} {body[:500]!r}")
         return body
+
+    def enable_versioning(self):
+        self._succeed("PUT", "", {"versioning": ""},
+                      b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 
     def objects(self, below="", prefix=PREFIX):
         """Returns the size of each object by its key, in the order of the keys."""

@@ -33,6 +33,13 @@ TIERED = {"remote.storage.enable": "true", "local.retention.ms": 1}
 # disk.warn, above which nodes offload early.
 QUICK = {"LANCE_RETENTION_INTERVAL_S": "1", "LANCE_RETENTION_GRACE_S": "0",
          "LANCE_REMOTE_STATE_S": "1", "LANCE_DISK_WARN": "0.98", "LANCE_DISK_STOP_WRITES": "0.99"}
+# Length, version and kind of the entry "uploaded end kept" in a state object.
+UPLOADED_END_HEAD = bytes([22, 0, 0, 0, 1, 0x2d])
+
+
+def is_audited(report):
+    """Returns whether a node has listed the objects of all its replicas, and misses none."""
+    return "listing_age_ms" in report and not report.get("unlisted_replicas") and not report["unreadable"]
 
 
 class TieredSite(mirror_sites.Site):

@@ -29,7 +29,7 @@ MISTAKES = re.compile(r"command not found|No such file or directory|syntax error
 COMMANDS = re.compile(r"^ *(lnc|lance|systemctl|apt|kubectl|openssl|curl|cmake|\./dev) ", re.MULTILINE)
 PAGES = ("README.md", "docs/tools.md", "docs/operation.md", "docs/security.md", "docs/configuration.md",
          "docs/monitoring.md", "docs/client.md", "docs/kafka.md", "docs/upgrades.md",
-         "docs/gaps.md", "docs/schemas.md", "docs/remote.md",
+         "docs/gaps.md", "docs/schemas.md", "docs/remote.md", "docs/restore.md",
          "docs/production.md")  # The last one is run by production_test.py.
 
 HOSTS = ("10.0.0.1", "10.0.0.2", "10.0.0.3")  # of the manual's clusters
@@ -61,8 +61,9 @@ ELSEWHERE = (
     ("docs/production.md", "./dev build", BUILDS),
     ("docs/schemas.md", "APICURIO_STORAGE_KIND", "needs Apicurio's archive and Java"),
     ("docs/client.md", "apt install", PACKAGES),
-    ("docs/remote.md", "lance new-cluster", "needs a lost cluster: remote_restore_test.py"),
-    ("docs/remote.md", "systemctl", SYSTEMD),
+    ("docs/restore.md", "lnc remote", "needs a loss: remote_recovery_test.py, remote_restore_test.py"),
+    ("docs/restore.md", "lance new-cluster", "needs a lost cluster: remote_restore_test.py"),
+    ("docs/restore.md", "systemctl", SYSTEMD),
     ("docs/client.md", "cmake", "installs the library: install_test.py"),
 )
 # Exit codes that are right, where 0 is not the only one.

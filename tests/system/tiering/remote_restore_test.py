@@ -102,7 +102,6 @@ class Restore(Clusters):
         old, new = self.new_site(secure=True), self.new_site(3, secure=True, grows=True)
         self.assertIn("has no state of a cluster", new.restore().errors)
         *old_topics, dropped = self.fill(old.start())
-        # The uploaded end of a compacted partition includes its compacted part, stored or not.
         old.wait_state_stored()
         wait_for(lambda: [each["end_record"]
                           for each in json.loads(new.restore("--json").text)["partitions"]
@@ -125,7 +124,10 @@ class Restore(Clusters):
                          [15, 29, [], 1])
         self.assertLessEqual(began_ms, first["newest_ms"])
         self.assertEqual(report["partitions"]["holey", 0]["gaps"], [{"first_record": 10, "end_record": 20}])
-        self.assertEqual((report["warnings"], report["open_transactions"]), ([], 1))
+        # A group that is newer than the checkpoint may have read the deleted records.
+        for warning in report["warnings"]:
+            self.assertRegex(warning, "'(ahead|billing)' cannot repeat .* up to 15 records")
+        self.assertEqual(report["open_transactions"], 1)
         self.assertIn("is not empty", new.restore("--yes").errors)
         old.proxy.heal()
 

@@ -1,14 +1,16 @@
-"""`lance doctor` against a real S3 server, with each kind of credentials and of failure; a folder as
-the store of `lance dev`."""
+"""`lance doctor` against a real S3 server, with each kind of credentials and of failure; a node with
+a store that refuses requests; a folder as the store of `lance dev`."""
 
 import os
 import pathlib
+import re
 import subprocess
 
 from tests.system.lib import clusters, harness, s3_proxy, s3_server
 from tests.system.lib.waiting import wait_for
 
 CHECKS = ("bucket", "bucket_owner", "bucket_objects", "bucket_guards")
+ENCRYPTION = "x-amz-server-side-encryption"
 CLUSTER = "0f8b0000-0000-4000-8000-000000000001"
 OTHER = "0f8b0000-0000-4000-8000-000000000002"
 
@@ -37,18 +39,13 @@ class Doctor(harness.Test):
 
     def doctor(self, settings, env=None):
         """Returns the findings about the bucket by name."""
-        ran = harness.run(harness.program("lance"), "doctor", "--json", "--listen", "127.0.0.1:0",
-                          "--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0", "--data-dir",
-                          self.root / "data", "--config",
-                          self.file("lance.toml", s3_server.section(**settings)), env=env,
-                          timeout=300)
-        self.assertNotIn(s3_server.SECRET, ran.text + ran.errors)
-        return {each["name"]: each for each in ran.json_lines()[0]["checks"]
-                if each["name"] in CHECKS}
+        return s3_server.doctor(settings, self.root / "data", env)
 
     def assert_works(self, settings, env=None):
         found = self.doctor(settings, env)
         self.assertEqual([found[name]["status"] for name in CHECKS], ["ok"] * 4, found)
+        # A busy machine may be too slow for a whole segment.
+        self.assertRegex(found["bucket_segment"]["what"], "33 MiB was written|one of 8 MiB was written")
 
     def assert_warns(self, name, what, fix, env=None, **keys):
         found = self.doctor(self.server.settings(**keys), env)[name]
@@ -112,7 +109,8 @@ class Doctor(harness.Test):
         proxy.corrupt()
         self.assert_warns("bucket_objects", "other bytes", "consistent", via=proxy)
         proxy.disturb(accepts(412), "PUT")
-        self.assert_warns("bucket_guards", "If-None-Match", "conditional writes", via=proxy)
+        self.assert_warns("bucket_guards", "despite If-None-Match.*despite If-Match",
+                          "without conditional writes", via=proxy)
         proxy.disturb(accepts(400), "PUT")
         self.assert_warns("bucket_guards", "wrong Content-MD5", "verifies", via=proxy)
         self.assertEqual(self.server.objects(), {})
@@ -123,6 +121,70 @@ class Doctor(harness.Test):
         self.assert_warns("bucket", "301", r"calls a \?+b{1,500}\.\.\.$", via=proxy)
         proxy.hang()
         self.assert_warns("bucket", "no answer for 10 s", "the store runs", via=proxy)
+
+    def refuse_if(self, applies, status, code):
+        refusal = f"<Error><Code>{code}</Code></Error>".encode()
+        self.proxy.disturb(
+            lambda handler: (status, {}, refusal) if applies(handler) else self.proxy.forward(handler))
+
+    def test_each_request_of_a_restore_and_an_adoption_is_tried(self):
+        proxy = self.proxy
+        self.refuse_if(lambda handler: "if-match" in handler.headers, 412, "PreconditionFailed")
+        self.assert_warns("bucket_guards", "^the store refuses a valid If-Match", "also work", via=proxy)
+        self.refuse_if(lambda handler: "if-match" in handler.headers, 400, "InvalidArgument")
+        self.assert_warns("bucket_guards", "valid If-Match", "adoption .* would fail", via=proxy)
+        self.refuse_if(lambda handler: len(handler.body) > harness.MIB, 413, "")
+        self.assert_warns("bucket_segment", "8 MiB fails .* 413", "io.segment_bytes", via=proxy)
+        for parameter in ("continuation-token=", "delimiter=", "start-after="):
+            self.refuse_if(lambda handler, word=parameter: word in handler.path and "doctor" in handler.path,
+                           400, "InvalidArgument")
+            self.assert_warns("bucket_objects", "LIST doctor/.* 400", "remote.endpoint", via=proxy)
+
+        def unsorted(handler):
+            status, headers, body = proxy.forward(handler)
+            swapped = re.sub(rb"([bc])((?:/|%2F)1</Key>)",
+                             lambda found: (b"c" if found[1] == b"b" else b"b") + found[2], body)
+            return status, headers, swapped
+
+        proxy.disturb(unsorted, "LIST")
+        self.assert_warns("bucket_objects", "not sorted", "S3 Express", via=proxy)
+        self.assertEqual(self.server.objects(), {})
+        self.server.put("logs/1/a", b"a")
+        proxy.refuse(403, "InvalidObjectState", only=lambda each: each.range)
+        self.assert_warns("bucket_restore", "GET logs/1/a", "archive class", via=proxy)
+
+    def test_a_policy_that_demands_encryption_is_met(self):
+        def policy(handler, confirms=True):
+            asked = handler.headers[ENCRYPTION], handler.headers[f"{ENCRYPTION}-aws-kms-key-id"]
+            if asked != (("aws:kms", "alias/k") if handler.command == "PUT" else (None, None)):
+                return 403, {}, b"<Error><Code>AccessDenied</Code></Error>"
+            if handler.command != "PUT":
+                return self.proxy.forward(handler)
+            self.server.put(handler.path.partition(s3_server.PREFIX)[2], handler.body)
+            return 200, {"etag": "e"} | ({ENCRYPTION: "aws:kms"} if confirms else {}), b""
+
+        kms = {"via": self.proxy, "server_side_encryption": "aws:kms", "kms_key_id": "alias/k"}
+        self.proxy.disturb(policy)
+        self.assert_warns("bucket_objects", "403", "set remote.server_side_encryption", via=self.proxy)
+        self.assert_warns("bucket_objects", "403", "must also match", via=self.proxy,
+                          server_side_encryption="AES256")
+        self.assertEqual(self.doctor(self.server.settings(**kms))["bucket_objects"]["status"], "ok")
+        self.proxy.disturb(lambda handler: policy(handler, confirms=False))
+        self.assert_warns("bucket_objects", "may be unencrypted", "configure encryption", **kms)
+
+    def test_a_single_node_owns_a_store_without_conditional_writes_and_logs_failures(self):
+        self.refuse_if(lambda handler: "if-match" in handler.headers or "if-none-match" in handler.headers,
+                       501, "NotImplemented")
+        settings = self.server.settings(via=self.proxy)
+        with harness.Broker(harness.SMALL_SEGMENTS + s3_server.section(**settings),
+                            data_dir=str(self.root / "data")) as node:
+            wait_for(lambda: self.server.objects("state/"), what="the node stores its state")
+            self.assert_warns("bucket_guards", "If-None-Match .* 501 .* If-Match", "^uploads.* also work",
+                              via=self.proxy)
+            self.assert_works(self.server.settings())
+            self.assertNotIn("remote_request_failed", node.log())
+            self.proxy.refuse()
+            self.assert_logged('event=remote_request_failed reason="GET owner: the store answers 503', node)
 
     def test_nothing_is_written_to_the_bucket_of_another_cluster(self):
         settings = self.server.settings(via=self.proxy)

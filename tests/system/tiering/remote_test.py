@@ -97,6 +97,20 @@ class Reads(Shared):
         consumer.unassign()
         return read
 
+    def test_max_timestamp_skips_a_deleted_record_inside_a_batch(self):
+        site, base = self.site, time.time_ns() // 1_000_000 - 600_000
+        for name, settings in (("cut-local", {}), ("cut-remote", TIERED)):
+            topic = self.topic(name, settings)
+            site.end(topic.name)
+            for seconds in ((90, 10), (20, 30), (80, 60), (50, 40)):
+                records = batch(topic.values(2), [base + 1000 * each for each in seconds])
+                self.assertEqual(topic_requests.produce(self.node.client_address, topic.name, records)[0], 0)
+            if settings:
+                topic.wait_offloaded()
+            for start, second, offset in ((1, 80, 4), (5, 60, 5), (7, 40, 7)):
+                site.trim(topic.name, start)
+                self.assertEqual(site.list_offset(topic.name, MAX_TIMESTAMP), (base + 1000 * second, offset))
+
     def test_each_reader_gets_the_same_from_the_bucket_as_from_the_disk(self):
         site, topic = self.site, self.topic("times", COPIED)
         base = time.time_ns() // 1_000_000 - 60_000
@@ -339,6 +353,8 @@ class ThreeNodes(OneNode):
         node.restart()
         site.wait_standing("missing", [2])
         self.assertIn("typo", site.problem("remote_not_configured")["cause"])
+        # Such a node gets a partition only from a transfer that changes the preferred leader.
+        site.lead(topic.name, 1)
         site.lead(topic.name, 2)
         topic.pour(1)
         wait_for(lambda: topic.local_bytes(2), lambda size: size >= MIB, what="the segment ends",

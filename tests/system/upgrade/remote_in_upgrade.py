@@ -3,6 +3,7 @@
 The nodes run with a folder as their store, and with copy_all."""
 
 import os
+import pathlib
 
 from tests.kafka.mirror_sites import Endpoint
 from tests.system.lib import clusters, harness, tiered_sites
@@ -11,12 +12,13 @@ from tests.system.upgrade import leaders, steady_writer, upgrade_feature
 
 TOPIC = "to-be-tiered"
 TIERED = ("--setting=remote.storage.enable=true", "--setting=local.retention.ms=1")
+ENDED = ("--setting=remote.storage.enable=false", "--setting=remote.log.delete.on.disable=true")
 
 
-def wait_offloaded(test: clusters.Test, end: int) -> None:
+def wait_offloaded(test: clusters.Test, end: int, topic: str = TOPIC) -> None:
     """Waits until the leader has the records before `end` only in the bucket."""
     def status() -> dict:
-        told = test.lnc("--json", "remote", "status", TOPIC, code=None).json_lines()
+        told = test.lnc("--json", "remote", "status", topic, code=None).json_lines()
         return told[0]["partitions"][0] if told and told[0].get("partitions") else {}
 
     wait_for(status, lambda row: row.get("local_first_record") == end, every=0.5,
@@ -93,11 +95,54 @@ class TieringAtWork(upgrade_feature.Feature):
             wait_offloaded(self.test, end)
             self.writer.verify(self.reader, self.released_lnc)
 
+    def has_uploaded_ends(self) -> bool:
+        bucket = pathlib.Path(self.test.cluster[1].env["LANCE_REMOTE_URL"].removeprefix("file://"))
+        return any(tiered_sites.UPLOADED_END_HEAD in state.read_bytes()
+                   for state in bucket.glob("state/*/__meta/*"))
+
     def check_after_finish(self) -> None:
         for node in self.test.cluster:
             self.check_replaced(node)
+        wait_for(self.has_uploaded_ends, retry_on=FileNotFoundError, every=0.5,
+                 what="the cluster records the uploaded ends")
+        wait_for(lambda: self.test.lnc("--json", "remote", "status").json_lines()[0]["nodes"],
+                 lambda nodes: all(tiered_sites.is_audited(each.get("report", {})) for each in nodes),
+                 what="the listings have the objects of both versions", every=0.5)
         self.writer.stop()
         print(f"{len(self.writer.ledger)} records tiered", flush=True)
 
     def check_restored(self, broker: harness.Broker, counted: dict[str, int]) -> int:
         return self.writer.verify_restored(broker, counted[TOPIC])
+
+
+class EndOfTiering(upgrade_feature.GatedFeature):
+    """Each version ends the tiering of a topic, and the other one keeps that topic's later records.
+    The bucket is that of TieringAtWork."""
+
+    LEVELS = TieringAtWork.LEVELS
+    NEEDS = 5
+
+    def __init__(self, test: clusters.Test, released_lnc: str) -> None:
+        super().__init__(test, released_lnc)
+        self.topics = []
+
+    def wait_lines(self, topic: str, lines: list[str]) -> None:
+        wait_for(lambda: self.test.lnc("consume", "--topic", topic, code=None),
+                 lambda told: (told.code, told.lines()) == (0, lines), every=0.5)
+
+    def check_served(self) -> None:
+        topic = f"untiered-{len(self.topics)}"
+        self.topics.append(topic)
+        self.test.lnc("topic", "create", topic, *TIERED)
+        self.test.lnc("produce", "--topic", topic, stdin=b"offloaded\n")
+        wait_offloaded(self.test, 1, topic)
+        self.test.lnc("topic", "set", topic, *ENDED)
+        self.wait_lines(topic, [])
+        self.test.lnc("produce", "--topic", topic, stdin=b"kept\n")
+        for each in self.topics:
+            self.wait_lines(each, ["kept"])
+
+    def check_restored(self, broker: harness.Broker, counted: dict[str, int]) -> int:
+        saved = self.topics[:-1]
+        self.test.assertEqual([counted[each] for each in saved], [1] * len(saved))
+        return len(saved)

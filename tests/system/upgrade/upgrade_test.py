@@ -7,6 +7,7 @@ builds that version and runs this. Without it there is a skip.
 """
 
 import functools
+import glob
 import json
 import os
 import subprocess
@@ -24,7 +25,8 @@ from tests.system.upgrade import (acknowledgements_in_upgrade, apply_in_upgrade,
                                   console_in_upgrade, gaps_in_upgrade, groups_in_upgrade,
                                   issuers_in_upgrade, keep_for_in_upgrade, level_4_features,
                                   long_ids_in_upgrade, mirrors_in_upgrade, offsets_in_upgrade,
-                                  racks_in_upgrade, remote_in_upgrade, streams_in_upgrade,
+                                  racks_in_upgrade, recovery_in_upgrade, remote_in_upgrade,
+                                  retention_rule_in_upgrade, streams_in_upgrade,
                                   throttles_in_upgrade, transactions_in_upgrade)
 
 RELEASED = os.environ.get("LANCE_RELEASED", "")
@@ -40,10 +42,12 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             offsets_in_upgrade.OffsetsWithoutPlace, throttles_in_upgrade.Throttles,
             long_ids_in_upgrade.LongTransactionalIds, groups_in_upgrade.GroupsNeverExpire,
             keep_for_in_upgrade.KeepFor, issuers_in_upgrade.Issuers,
+            retention_rule_in_upgrade.RetentionRule,
             gaps_in_upgrade.Gaps, racks_in_upgrade.RackReads, mirrors_in_upgrade.Mirrors,
             streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements,
-            remote_in_upgrade.Remote, mirrors_in_upgrade.MirrorAtWork,
-            remote_in_upgrade.TieringAtWork, bounds_in_upgrade.LogBounds)
+            recovery_in_upgrade.Recovery, remote_in_upgrade.Remote, mirrors_in_upgrade.MirrorAtWork,
+            remote_in_upgrade.TieringAtWork, remote_in_upgrade.EndOfTiering,
+            recovery_in_upgrade.Checkpoints, bounds_in_upgrade.LogBounds)
 
 
 def released(name):
@@ -586,6 +590,65 @@ class Founders(clusters.Test):
         left.configure(alone=False)
         left.start()
         self.check_level()
+
+
+@unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")
+class Lineage(harness.Test):
+    """`lance new-cluster` and an adoption store no lineage before the finish. A later restore still
+    recognizes both clusters in the prefix as related."""
+
+    def command(self, *words):
+        return wait_for(lambda: self.node.lnc(*words), lambda told: told.code == 0, every=0.5)
+
+    def wait_state_stored(self):
+        bucket = self.node.env["LANCE_REMOTE_URL"].removeprefix("file://")
+        wait_for(lambda: glob.glob(f"state/{identity(self.node)['cluster_uuid']}/__meta/*",
+                                   root_dir=bucket), what="the bucket has the cluster's state")
+
+    def restart(self, binary):
+        end(self.node, kill=False)
+        self.node.binary = binary
+        self.node.start()
+
+    def continue_as_new_cluster(self):
+        end(self.node, kill=False)
+        self.node.binary = harness.program("lance")
+        made = harness.run(self.node.binary, "new-cluster", "--data-dir", self.node.data_dir, "--yes")
+        self.assertEqual(made.code, 0, made)
+        self.node.peers = [f"1@{self.node.peer_address}"]
+        self.node.configure(alone=False)
+        self.node.start()
+        self.command("remote", "adopt", "--yes")
+        self.wait_state_stored()
+
+    def restore_from_bucket(self):
+        end(self.node, kill=False)
+        node = self.node = harness.Broker(env=self.node.env)
+        made = harness.run(node.binary, "new-cluster", "--from-bucket", "--config", node.config_path,
+                           "--data-dir", node.data_dir, "--yes", env=node.env)
+        self.assertEqual(made.code, 0, made)
+        self.enterContext(node)
+        self.command("remote", "adopt", "--yes")
+
+    def test_an_adoption_keeps_the_rollback_possible(self):
+        tiering = remote_in_upgrade.TieringAtWork
+        if released_level() not in tiering.LEVELS:
+            self.skipTest("the released version has no tiered storage")
+        options = {"binary": released("lance"), "env": tiering.environment()}
+        cluster = self.enterContext(clusters.Cluster(each=lambda number: options))
+        self.node = cluster[1]
+        self.command("produce", "--topic", TOPIC, "--data", "line")
+        self.wait_state_stored()
+        cluster.wait_whole().kill([2, 3])
+        self.continue_as_new_cluster()
+
+        self.restart(released("lance"))
+        self.command("topic", "create", "later")  # An entry of a newer level would block `__meta`.
+
+        self.restart(harness.program("lance"))
+        self.command("cluster", "upgrade", "--finish")
+        self.restore_from_bucket()
+        self.command("topic", "describe", TOPIC)
 
 
 if __name__ == "__main__":

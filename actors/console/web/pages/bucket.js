@@ -13,7 +13,8 @@ import { table } from "../lib/table.js";
  * @typedef {{standing: string, url: string, endpoint: string, owner: string, history: Integer,
  *   answer_age_ms?: number, failure?: {answer: string, age_ms: number, lasts_ms?: number},
  *   remote_bytes: Integer, backlog_bytes: Integer, oldest_waiting?: {age_ms: number},
- *   state_age_ms?: number, cache_bytes: Integer, kept_folders: Integer}} BucketReport
+ *   state_age_ms?: number, cache_bytes: Integer, kept_folders: Integer, missing_objects?: number,
+ *   unlisted_replicas?: number, listing_age_ms?: number}} BucketReport
  * @typedef {{node: number, report?: BucketReport, error?: string}} BucketNode
  */
 
@@ -37,6 +38,15 @@ function backlog({ report }) {
   return twoLines(bytes(report?.backlog_bytes), oldest && `for ${age(oldest.age_ms)}`);
 }
 
+/** @param {BucketNode} node */
+function listing({ report }) {
+  if (report?.missing_objects) {
+    return badge("warn", `${counted(report.missing_objects, "object")} missing`);
+  }
+  if (report?.unlisted_replicas) return `${counted(report.unlisted_replicas, "replica")} pending`;
+  return report?.listing_age_ms == null ? UNKNOWN : `${age(report.listing_age_ms)} ago`;
+}
+
 /** A cluster without a bucket gets no section. */
 export function bucketSection() {
   if (!may("describe_cluster")) return null;
@@ -45,12 +55,14 @@ export function bucketSection() {
   const reports = data?.nodes.flatMap(({ report }) => (report?.url ? [report] : [])) ?? [];
   const first = reports.find((each) => each.standing === "owner") ?? reports[0];
   if (!data || !first) return null;
+  const endpoints = new Set(reports.map((each) => each.endpoint));
   const kept = Math.max(...reports.map((each) => Number(each.kept_folders)));
   /** @type {Column<BucketNode>[]} */
   const columns = [
     ["Node", ({ node }) => `Node ${node}`],
     ["Standing", standing],
     ["Last answer", lastAnswer],
+    ["Listed", listing],
     ["Remote parts", ({ report }) => bytes(report?.remote_bytes), "number"],
     ["Backlog", backlog, "number"],
     ["Cache", ({ report }) => bytes(report?.cache_bytes), "number"],
@@ -62,7 +74,7 @@ export function bucketSection() {
       {},
       definitions({
         Bucket: first.url,
-        Store: first.endpoint !== "" && first.endpoint,
+        Store: first.endpoint !== "" && [...endpoints].join(", "),
         Owner: first.owner || UNKNOWN,
         Kept: kept > 0 && `${counted(kept, "folder")} of an earlier cluster`,
       }),

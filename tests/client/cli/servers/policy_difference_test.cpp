@@ -32,6 +32,14 @@ TEST_CASE("compare_policies: a longer retention and further settings stay, and a
   CHECK(found.kept.find("max-bytes is unlimited instead of ") != std::string::npos);
 }
 
+TEST_CASE("compare_policies: the copy gets or keeps a lower bound") {
+  const wire::topic_settings rule{{"lance.retention.rule", "at-least"}};
+  const wire::topic_policy least{.max_bytes = 5, .settings = rule};
+  CHECK(compare_policies(least, {.max_bytes = 5}).change.settings == rule);
+  CHECK(compare_policies(least, {.max_bytes = 4, .settings = rule}).change == least);
+  CHECK(compare_policies({.max_bytes = 5}, least).change == wire::topic_policy{});
+}
+
 TEST_CASE("compare_policies: the copy of a topic that kept everything is not compacted") {
   const wire::topic_policy only_named{.settings = {{"cleanup.policy", "compact"}}};
   const wire::topic_policy compacted{.settings = only_named.settings, .compact = true};
