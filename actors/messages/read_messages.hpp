@@ -91,7 +91,7 @@ struct read_request {
   /// A consumer that catches up beside producers has its turn at this time; 0 means none yet.
   std::uint64_t turn_ns = 0;
   /// The request waits until this time for a piece of a remote part.
-  std::uint64_t piece_until_ns = 0;
+  std::uint64_t chunk_until_ns = 0;
   /// The client takes an answer without batches for the end of its wait, and not for that of the
   /// log. Any other request is refused when its piece has not come.
   bool may_be_empty = false;

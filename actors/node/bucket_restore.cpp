@@ -40,7 +40,7 @@ class bucket_restore {
   }
 
  private:
-  bool run_course(bool writes);
+  bool run_task(bool writes);
   bool mark();
   bool open_directory();
   bool write_internal_logs();
@@ -89,7 +89,7 @@ bool bucket_restore::is_empty() {
   return other == names->end();
 }
 
-bool bucket_restore::run_course(bool writes) {
+bool bucket_restore::run_task(bool writes) {
   constexpr std::uint64_t progress_interval_ns = 10 * s_in_ns;
   std::random_device source;
   cluster::remote::restore_request request{
@@ -129,7 +129,7 @@ bool bucket_restore::run_course(bool writes) {
 }
 
 bool bucket_restore::look() {
-  return run_course(false);
+  return run_task(false);
 }
 
 // The lock keeps a node from starting between the look at the directory and the mark.
@@ -172,7 +172,7 @@ bool bucket_restore::open_directory() {
 }
 
 bool bucket_restore::fill() {
-  if (!run_course(true) || !write_internal_logs())
+  if (!run_task(true) || !write_internal_logs())
     return false;
   // The uuid's version decides whether subjects are users, so a new uuid keeps the cluster's age.
   const auto age = runtime::level_of_directory(version_of(found_.report.cluster));

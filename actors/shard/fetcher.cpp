@@ -32,7 +32,7 @@ bool is_final_gap(const error& why, const storage::log& log) noexcept {
   return why.code == errc::offset_out_of_range && log.compacted() != nullptr;
 }
 
-bool lacks_piece(const auto& found) noexcept {
+bool lacks_chunk(const auto& found) noexcept {
   return !found && found.error().code == errc::not_here;
 }
 
@@ -59,7 +59,7 @@ result<> fetcher::find_start(data_fetch& wanted, storage::log& log, const visibl
   if (!wanted.record)
     return {};
   const auto found = offset_of(*wanted.record, log, visible);
-  wanted.start = lacks_piece(found) ? log.remote()->missing().metadata.facts.first_offset
+  wanted.start = lacks_chunk(found) ? log.remote()->missing().metadata.facts.first_offset
                                     : found.value_or(byte_offset{~std::uint64_t{0}});
   return found ? result<>{} : tl::unexpected(found.error());
 }
@@ -256,7 +256,7 @@ void fetcher::look_up(const position_lookup& wanted) {
     if (there >= visible_.end)
       return to_end();
     const auto found = log.find_offset(there);
-    return lacks_piece(found) ? look_up_row(wanted) : to_batch(found, visible_.first);
+    return lacks_chunk(found) ? look_up_row(wanted) : to_batch(found, visible_.first);
   }
   case wire::lookup_kind::near_record:
   case wire::lookup_kind::record: {
@@ -265,7 +265,7 @@ void fetcher::look_up(const position_lookup& wanted) {
       return to_end(); // not written yet: the next batch, or a later one, will hold it
     const bool deleted = record_number{value} < visible_.first;
     const auto found = log.find_record(there);
-    if (lacks_piece(found) && wanted.kind == wire::lookup_kind::near_record)
+    if (lacks_chunk(found) && wanted.kind == wire::lookup_kind::near_record)
       return look_up_row(wanted);
     return to_batch(found, deleted ? visible_.first : record_number{});
   }
@@ -466,7 +466,7 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
 result<> fetcher::hold_piece(const storage::located_batch& first) {
   if (log_->remote() == nullptr || first.number >= log_->border())
     return {};
-  auto opened = log_->remote()->open_piece(first);
+  auto opened = log_->remote()->open_chunk(first);
   if (!opened)
     return tl::unexpected{opened.error()};
   piece = std::move(*opened);

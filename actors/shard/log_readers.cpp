@@ -179,7 +179,7 @@ void log_readers::add(read_request request) {
   const auto* data = request.fetch();
   request.may_be_empty =
       data != nullptr && data->batches && (request.max_wait_ms > 0 || data->front_bytes > 0);
-  request.piece_until_ns =
+  request.chunk_until_ns =
       request.received_ns + (!request.may_be_empty     ? piece_patience_ns
                              : request.max_wait_ms > 0 ? request.max_wait_ms * ms_in_ns
                                                        : load_wait_ns);
@@ -240,7 +240,7 @@ bool log_readers::serve(read_request& request, bool is_next) {
   if (!placed && placed.error().code != errc::not_here) // The leader sees all that is committed.
     return refuse(request, placed.error().code);
   if (!placed && !request.answers_empty)
-    return wait_for_piece(*log, request, log->files->remote()->missing());
+    return wait_for_chunk(*log, request, log->files->remote()->missing());
   if (std::holds_alternative<record_deletion>(request.what))
     return delete_records(*log, request);
   if (waits_for_turn(request, seen, fetch)) {
@@ -477,13 +477,13 @@ void log_readers::fetched(fetcher& by) {
       ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
   }
   if (!reply.done && (reply.refusal == errc::not_here || reply.refusal == errc::loading)) {
-    const bool lacks_piece = reply.refusal == errc::not_here;
+    const bool lacks_chunk = reply.refusal == errc::not_here;
     const auto& from = by.request().from;
     if (auto* const fetch = of_many ? watches_.find({from.network, from.ticket}) : nullptr)
       fetch->now.reply = std::move(by.reply());
     by.reply().reset();
-    if (lacks_piece)
-      wait_for_piece(*log, by.request(), by.log()->remote()->missing());
+    if (lacks_chunk)
+      wait_for_chunk(*log, by.request(), by.log()->remote()->missing());
     else
       wait_for_load(*log, by.request());
     shard_.turn_again(); // An offload may have ended the read between two turns.
@@ -555,7 +555,7 @@ void log_readers::end(const end_read& what) {
       return;
     each.max_wait_ms = 0;
     if (each.may_be_empty || what.gives_up)
-      each.piece_until_ns = 0;
+      each.chunk_until_ns = 0;
     each.waits_for_buffers = each.waits_for_buffers && !what.gives_up;
   };
   unpark(what.log);
@@ -624,7 +624,7 @@ void log_readers::tick(std::uint64_t now_ns) {
   pace_.tick(now_ns);
   reader_->allow(pace_.disk_reads());
   show_disk_work();
-  repeat_wishes(now_ns);
+  repeat_requests(now_ns);
 }
 
 void log_readers::ask_for_buffers(std::uint64_t now_ns) {

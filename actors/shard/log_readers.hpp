@@ -83,7 +83,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   void send_news();
 
   // -- remote_reads.cpp: reads of a remote part
-  void pieces_changed(std::span<const cluster::remote::chunk_event> news);
+  void chunks_changed(std::span<const cluster::remote::chunk_event> events);
 
  private:
   // -- fetch_owner, ahead_host
@@ -131,19 +131,19 @@ class log_readers final : private fetch_owner, private ahead_host {
   bool part_is(const read_request& request, read_part::outcome became, errc refusal = {});
   void part_fetched(fetcher& by);
 
-  /// Parks or answers a request that lacks this piece. Returns true, as serve() does.
-  bool wait_for_piece(shard_log& log, read_request request, storage::remote::chunk_request wanted);
+  /// Parks or answers a request that lacks this chunk. Returns true, as serve() does.
+  bool wait_for_chunk(shard_log& log, read_request request, storage::remote::chunk_request wanted);
   [[nodiscard]] bool waits_for_begin(shard_log& log, const read_request& request);
   void park(shard_log& log, const read_request& request, std::uint64_t until_ns);
   /// The parked requests of the log are served again.
   void unpark(log_id log);
   /// `is_missing` is what the lookup of a fetch by record has found.
-  void watch_piece(shard_log& log, log_watches::entry& one, bool is_missing);
+  void watch_chunk(shard_log& log, log_watches::entry& one, bool is_missing);
   [[nodiscard]] bool watch_again(log_id id, bool tells_failures);
-  void keep_unread_pieces(log_watches::watch& fetch);
+  void keep_unread_chunks(log_watches::watch& fetch);
   void load_ahead(const fetcher& by);
-  void repeat_wishes(std::uint64_t now_ns);
-  void wish_for(const storage::remote::chunk_request& wanted);
+  void repeat_requests(std::uint64_t now_ns);
+  void request_chunk(const storage::remote::chunk_request& wanted);
   [[nodiscard]] std::optional<errc> refusal_for(const storage::remote::chunk_request& wanted) const;
 
   shard_context& shard_;
@@ -162,10 +162,10 @@ class log_readers final : private fetch_owner, private ahead_host {
   std::unique_ptr<ahead_reads> ahead_;
   std::vector<runtime::message_ref<read_reply>> finished_; // wait to be sent
   log_watches watches_;
-  // The key is a log for whose pieces readers wait, and the list has its parked requests.
+  // The key is a log for whose chunks readers wait, and the list has its parked requests.
   std::map<log_id, std::vector<read_request>> loading_;
-  cluster::remote::chunk_failures failed_pieces_;
-  std::uint64_t next_wishes_ns_ = 0;
+  cluster::remote::chunk_failures failed_chunks_;
+  std::uint64_t next_requests_ns_ = 0;
   std::uint64_t next_unpark_ns_ = 0;
   bool nobody_waits_ = false; // requests are answered at once
 };

@@ -126,13 +126,13 @@ log_tiering::~log_tiering() {
 }
 
 void log_tiering::start(std::function<void()> wake) {
-  shard_.environment.pieces = &service_.cache();
+  shard_.environment.chunks = &service_.cache();
   service_.set_waker(shard_.options.shard, std::move(wake));
 }
 
 cluster::remote::tiering_options log_tiering::options() const noexcept {
   return {.overdue_ns = shard_.options.overdue_upload_ns,
-          .chunk_bytes = shard_.options.piece_bytes};
+          .chunk_bytes = shard_.options.chunk_bytes};
 }
 
 cluster::remote::tiering_state log_tiering::facts_of(const shard_log& log) const {
@@ -216,12 +216,12 @@ void log_tiering::check_at(shard_log& log, std::uint64_t due_ns) {
 }
 
 void log_tiering::advance() {
-  const auto news = service_.take_events(shard_.options.shard);
-  for (const auto& each : news.outcomes)
+  const auto events = service_.take_events(shard_.options.shard);
+  for (const auto& each : events.outcomes)
     take(each);
-  for (const auto& each : news.chunks)
+  for (const auto& each : events.chunks)
     take(each);
-  shard_.readers->pieces_changed(news.chunks);
+  shard_.readers->chunks_changed(events.chunks);
   for (std::size_t turns = 0; !due_.empty() && due_.begin()->first <= shard_.now_ns(); ++turns) {
     if (turns == tiering_turns_max)
       return shard_.turn_again();
@@ -274,9 +274,9 @@ void log_tiering::take(const cluster::remote::segment_outcome& outcome) {
   if (log == nullptr || log->tiering == nullptr)
     return;
   log->tiering->plan.take(outcome, shard_.now_ns());
-  std::erase_if(unreadable_, [&](const unreadable_piece& each) {
-    return each.news.state == cluster::remote::chunk_state::missing &&
-           outcome.has_found(each.news.object);
+  std::erase_if(unreadable_, [&](const unreadable_chunk& each) {
+    return each.event.state == cluster::remote::chunk_state::missing &&
+           outcome.has_found(each.event.object);
   });
   look_at(*log);
   // The scrubber finds the batch or rebuilds the index, and the replica is then repaired.
@@ -288,35 +288,35 @@ void log_tiering::take(const cluster::remote::segment_outcome& outcome) {
   }
 }
 
-void log_tiering::take(const cluster::remote::chunk_event& news) {
+void log_tiering::take(const cluster::remote::chunk_event& event) {
   using enum cluster::remote::chunk_state;
-  const auto is_same = [&](const unreadable_piece& each) {
-    return each.news.object == news.object &&
-           (each.news.state == missing ||
-            (each.news.first == news.first && each.news.end == news.end));
+  const auto is_same = [&](const unreadable_chunk& each) {
+    return each.event.object == event.object &&
+           (each.event.state == missing ||
+            (each.event.first == event.first && each.event.end == event.end));
   };
-  if (news.state == loaded && news.was_read)
+  if (event.state == loaded && event.was_read)
     figures_changed_ = std::erase_if(unreadable_, is_same) > 0 || figures_changed_;
-  if (news.state == loaded || news.state == unavailable ||
+  if (event.state == loaded || event.state == unavailable ||
       std::ranges::any_of(unreadable_, is_same) ||
       unreadable_.size() == remote_shard_figures::unreadable_max)
     return;
-  auto* const log = shard_.find(news.object.log);
+  auto* const log = shard_.find(event.object.log);
   if (log == nullptr || log->files == nullptr ||
-      news.end <= log->replica.visible().first_of(*log->files))
+      event.end <= log->replica.visible().first_of(*log->files))
     return; // The sweep has deleted the object during the load.
-  if (news.state == missing && log->tiering != nullptr) {
+  if (event.state == missing && log->tiering != nullptr) {
     log->tiering->plan.request_audit();
     look_at(*log);
   }
-  unreadable_.push_back({news, shard_.now_ns()});
+  unreadable_.push_back({event, shard_.now_ns()});
   figures_changed_ = true;
   runtime::log(runtime::log_level::error, "remote_read_failed",
                {{"directory", log->directory},
-                {"object", storage::remote::text_of(news.object)},
-                {"first_record", news.first.value},
-                {"end_record", news.end.value},
-                {"reason", unreadable_text(news.state)}});
+                {"object", storage::remote::text_of(event.object)},
+                {"first_record", event.first.value},
+                {"end_record", event.end.value},
+                {"reason", unreadable_text(event.state)}});
 }
 
 void log_tiering::tick(std::uint64_t now_ns) {
@@ -427,16 +427,16 @@ void log_tiering::publish_figures() {
                  .problem = upload_problem_text(backlog)},
                 backlog.since_ns};
   }
-  std::erase_if(unreadable_, [this](const unreadable_piece& each) {
-    const auto* const log = shard_.find(each.news.object.log);
-    return log == nullptr ||
-           (log->files != nullptr && each.news.end <= log->replica.visible().first_of(*log->files));
+  std::erase_if(unreadable_, [this](const unreadable_chunk& each) {
+    const auto* const log = shard_.find(each.event.object.log);
+    return log == nullptr || (log->files != nullptr &&
+                              each.event.end <= log->replica.visible().first_of(*log->files));
   });
-  for (const auto& [news, since_ns] : unreadable_)
-    remote::add_unreadable(figures, {{.log = news.object.log,
-                                      .first = news.first,
-                                      .end = news.end,
-                                      .problem = std::string{unreadable_text(news.state)}},
+  for (const auto& [event, since_ns] : unreadable_)
+    remote::add_unreadable(figures, {{.log = event.object.log,
+                                      .first = event.first,
+                                      .end = event.end,
+                                      .problem = std::string{unreadable_text(event.state)}},
                                      since_ns});
   // DeleteRecords ends the report of missing objects without a turn of the plan.
   figures_changed_ = figures_changed_ || figures.missing_objects > 0;

@@ -54,7 +54,7 @@ class log_tiering {
 
   /// Another thread calls `wake` when advance() has work.
   void start(std::function<void()> wake);
-  /// Takes the service's news, and gives the logs that are due their turns.
+  /// Takes the service's event, and gives the logs that are due their turns.
   void advance();
   void tick(std::uint64_t now_ns);
 
@@ -78,8 +78,8 @@ class log_tiering {
   [[nodiscard]] bucket_failover& failover() noexcept { return failover_; }
 
  private:
-  struct unreadable_piece {
-    cluster::remote::chunk_event news{};
+  struct unreadable_chunk {
+    cluster::remote::chunk_event event{};
     std::uint64_t since_ns = 0;
   };
 
@@ -89,7 +89,7 @@ class log_tiering {
   void run(shard_log& log);
   void offer_compacted(shard_log& log, bool leads);
   void take(const cluster::remote::segment_outcome& outcome);
-  void take(const cluster::remote::chunk_event& news);
+  void take(const cluster::remote::chunk_event& event);
   void fail_over(std::uint64_t now_ns);
   void send_starts(std::uint64_t now_ns);
   void publish_figures();
@@ -105,7 +105,7 @@ class log_tiering {
   std::set<log_id> uncommitted_; // The lone starts of these logs have not returned yet.
   std::uint64_t next_repeat_ns_ = 0;
   std::uint64_t next_full_report_ns_ = 0;
-  std::vector<unreadable_piece> unreadable_;
+  std::vector<unreadable_chunk> unreadable_;
   bool figures_changed_ = false;
   std::uint64_t next_figures_ns_ = 0;
   std::uint32_t commit_ticks_ = 0; // Each bit says whether a log was written in a recent tick.

@@ -41,7 +41,7 @@ class log_watches {
     std::optional<record_range> records{};      ///< of a reader by record
     bool wrong = false;
     bool loading = false;      ///< The piece at this place is missing, so no bytes can be read.
-    bool piece_failed = false; ///< The load of that piece has failed.
+    bool chunk_failed = false; ///< The load of that piece has failed.
     bool untold = false;       ///< the collector does not know this yet
     watch* of = nullptr;
     entry* next = nullptr;
@@ -73,7 +73,7 @@ class log_watches {
     bool from_follower = false;
     std::uint64_t reader = 0;
     bool rests = false;                ///< its news are kept until go_on()
-    std::uint64_t keeps_pieces_ns = 0; ///< The cache next hears then which pieces the fetch needs.
+    std::uint64_t keeps_chunks_ns = 0; ///< The cache next hears then which pieces the fetch needs.
     std::vector<entry> logs;
     std::vector<std::uint32_t> news; ///< entries that are untold
     bool listed = false;             ///< among those with news

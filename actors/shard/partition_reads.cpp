@@ -107,7 +107,7 @@ void log_readers::watch(log_watches::entry& one) {
   one.looked_in = one.of->fetches;
   if (log->files->remote() != nullptr &&
       !runtime::planted(runtime::plant::remote_parked_holds_buffer))
-    watch_piece(*log, one, !placed);
+    watch_chunk(*log, one, !placed);
   const auto& seen = log->replica.visible();
   watches_.add(one, log->watchers,
                extent_from(seen.readable_from(*log->files, one.start), seen, *log->files));
@@ -192,7 +192,7 @@ void log_readers::read_on(log_watches::watch& fetch) {
 
 void log_readers::send_parts(log_watches::watch& fetch) {
   if (shard_.tiering != nullptr)
-    keep_unread_pieces(fetch);
+    keep_unread_chunks(fetch);
   auto reply = std::move(fetch.now.reply);
   reply->to = {.network = fetch.to.network, .ticket = fetch.to.fetch};
   reply->kind = read_kind::partitions;

@@ -58,7 +58,7 @@ struct shard_storage_options {
   /// The service outlives the actor. A node without a bucket has none.
   remote::segment_service* remote = nullptr;
   std::uint64_t owner_interval_ns = 60 * s_in_ns; ///< Interval of the reads of `owner`.
-  std::uint32_t piece_bytes =
+  std::uint32_t chunk_bytes =
       storage::remote::default_chunk_bytes; ///< Only tests choose another size.
   /// A follower uploads a segment that is overdue by this time. Only simulators choose another one.
   std::uint64_t overdue_upload_ns = 300 * s_in_ns;

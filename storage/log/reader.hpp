@@ -64,7 +64,7 @@ class read_operation {
   /// (packed_offset()), so they have no gaps. The owner resets the pointer. Reads without such a
   /// file or a piece never go below start_offset().
   std::shared_ptr<segment> compacted;
-  /// With a piece of remote_part::open_piece(), the read stays in that piece, and has the shape
+  /// With a piece of remote_part::open_chunk(), the read stays in that piece, and has the shape
   /// `bytes` or `batches`. The owner resets the pointer. A piece that does not verify leaves the
   /// cache, and the error is log_opening: the reader's next attempt loads it again.
   std::shared_ptr<remote::pinned_chunk> piece;

@@ -14,7 +14,7 @@ namespace {
 /// The damage of a list stands under a number that no batch has.
 constexpr batch_number number_of_list_damage{0};
 
-// The index of a piece was right when it was written, so a search fails only on a faulty disk.
+// The index of a chunk was right when it was written, so a search fails only on a faulty disk.
 tl::unexpected<error> search_failed_in(remote::pinned_chunk& in) {
   if (in.index().failed() && in.index().failure().code == errc::loading)
     return fail(errc::loading);
@@ -135,14 +135,14 @@ result<batch_glance> remote_part::glance_at(byte_offset offset) {
   });
 }
 
-// -- pieces --------------------------------------------------------------------------------------
+// -- chunks --------------------------------------------------------------------------------------
 
 result<remote_part::trailer_pointer> remote_part::trailer_of(const remote::segment_metadata& row,
-                                                             wished_place place) {
+                                                             requested_place place) {
   const auto key = remote::key_of(policy_.log, row);
   auto found = recent_trailer_.lock();
   if (found == nullptr || found->key() != key)
-    found = environment_.pieces != nullptr ? environment_.pieces->find_trailer(key) : nullptr;
+    found = environment_.chunks != nullptr ? environment_.chunks->find_trailer(key) : nullptr;
   if (found == nullptr) {
     missing_ = {policy_.log, row, place};
     return fail(errc::not_here);
@@ -154,16 +154,16 @@ result<remote_part::trailer_pointer> remote_part::trailer_of(const remote::segme
 }
 
 result<std::shared_ptr<remote::pinned_chunk>>
-remote_part::pin(const remote::segment_trailer& trailer, std::size_t piece) {
-  if (auto found = environment_.pieces->pin({trailer.key(), piece})) {
+remote_part::pin(const remote::segment_trailer& trailer, std::size_t chunk) {
+  if (auto found = environment_.chunks->pin({trailer.key(), chunk})) {
     found->use(environment_.loads);
     return found;
   }
-  missing_ = {policy_.log, trailer.metadata, trailer.chunks[piece].facts.id.first};
+  missing_ = {policy_.log, trailer.metadata, trailer.chunks[chunk].facts.id.first};
   return fail(errc::not_here);
 }
 
-result<std::shared_ptr<remote::pinned_chunk>> remote_part::open_piece(const located_batch& batch) {
+result<std::shared_ptr<remote::pinned_chunk>> remote_part::open_chunk(const located_batch& batch) {
   const auto number = batch.number;
   auto found =
       row_with(number)
@@ -190,37 +190,37 @@ void remote_part::expect(byte_offset offset) {
   const auto trailer = row_with(offset).and_then(
       [&](const remote::segment_metadata& row) { return trailer_of(row); });
   if (trailer)
-    environment_.pieces->expect({(*trailer)->key(), (*trailer)->chunk_with(offset)});
+    environment_.chunks->expect({(*trailer)->key(), (*trailer)->chunk_with(offset)});
 }
 
-std::vector<remote::chunk_request> remote_part::wishes_ahead(byte_offset begin, byte_offset end) {
+std::vector<remote::chunk_request> remote_part::requests_ahead(byte_offset begin, byte_offset end) {
   const auto trail = std::ranges::find(trails_, begin);
   const bool continues = trail != trails_.end();
   std::shift_right(trails_.begin(), continues ? trail + 1 : trails_.end(), 1);
   trails_.front() = end;
-  std::vector<remote::chunk_request> wishes;
-  if (!continues || environment_.pieces == nullptr)
-    return wishes;
+  std::vector<remote::chunk_request> requests;
+  if (!continues || environment_.chunks == nullptr)
+    return requests;
   const auto current = recent_;
-  // The first piece is the one in which the consumer continues.
-  for (std::uint64_t pieces = 0; pieces <= pieces_ahead;) {
+  // The first chunk is the one in which the consumer continues.
+  for (std::uint64_t chunks = 0; chunks <= chunks_ahead;) {
     const auto row = row_with(end);
     if (!row)
       break;
-    const remote::chunk_request wish{policy_.log, *row, std::exchange(end, row->facts.end_offset),
-                                     remote::chunk_use::ahead};
+    const remote::chunk_request request{
+        policy_.log, *row, std::exchange(end, row->facts.end_offset), remote::chunk_use::ahead};
     if (row->is_gap())
       continue;
-    const auto trailer = environment_.pieces->find_trailer(wish.key());
-    const auto piece = trailer != nullptr ? wish.chunk_in(*trailer) : std::nullopt;
-    if (piece)
-      end = trailer->chunks[*piece].facts.end_offset;
-    pieces += piece ? 1 : row->facts.file_bytes / row->chunk_bytes + 1;
-    if (!piece || !environment_.pieces->expect({wish.key(), *piece}))
-      wishes.push_back(wish);
+    const auto trailer = environment_.chunks->find_trailer(request.key());
+    const auto chunk = trailer != nullptr ? request.chunk_in(*trailer) : std::nullopt;
+    if (chunk)
+      end = trailer->chunks[*chunk].facts.end_offset;
+    chunks += chunk ? 1 : row->facts.file_bytes / row->chunk_bytes + 1;
+    if (!chunk || !environment_.chunks->expect({request.key(), *chunk}))
+      requests.push_back(request);
   }
   recent_ = current;
-  return wishes;
+  return requests;
 }
 
 // -- finding -------------------------------------------------------------------------------------
@@ -245,15 +245,16 @@ result<located_batch> remote_part::find_below_border(Place wanted, Place log_pla
     return find_record(hidden_);
   if (row->metadata.is_gap())
     return by_offset ? find_offset(facts.end_offset) : find_record(facts.end_record);
-  // Only the trailer says whether an offset lies in a piece with deleted records alone.
+  // Only the trailer says whether an offset lies in a chunk with deleted records alone.
   const bool is_sure = !by_offset || facts.first_record >= hidden_;
-  const auto trailer = trailer_of(row->metadata, is_sure ? wished_place{wanted} : wished_place{});
+  const auto trailer =
+      trailer_of(row->metadata, is_sure ? requested_place{wanted} : requested_place{});
   if (!trailer)
     return tl::unexpected(trailer.error());
-  const auto piece = (*trailer)->chunk_with(wanted);
-  if (hides((*trailer)->chunks[piece].facts))
+  const auto chunk = (*trailer)->chunk_with(wanted);
+  if (hides((*trailer)->chunks[chunk].facts))
     return find_record(hidden_);
-  const auto in = pin(**trailer, piece);
+  const auto in = pin(**trailer, chunk);
   if (!in)
     return tl::unexpected(in.error());
   if constexpr (by_offset)
@@ -298,13 +299,13 @@ result<located_batch> remote_part::find_time(std::uint64_t time_ns, const moment
   const auto trailer = trailer_of(row->metadata);
   if (!trailer)
     return tl::unexpected(trailer.error());
-  const auto& pieces = (*trailer)->chunks;
-  const auto of_piece = [&](std::size_t at) { return pieces[at].facts.last_moment(); };
-  const auto piece =
-      std::min(first_since(time_ns, pieces.size(), of_piece, now), pieces.size() - 1);
-  if (hides(pieces[piece].facts))
+  const auto& chunks = (*trailer)->chunks;
+  const auto of_chunk = [&](std::size_t at) { return chunks[at].facts.last_moment(); };
+  const auto chunk =
+      std::min(first_since(time_ns, chunks.size(), of_chunk, now), chunks.size() - 1);
+  if (hides(chunks[chunk].facts))
     return find_record(hidden_);
-  return pin(**trailer, piece).and_then([&](const auto& in) {
+  return pin(**trailer, chunk).and_then([&](const auto& in) {
     return visible_batch(*in, in->index().find_time(time_ns, now).value_or(0));
   });
 }
@@ -334,11 +335,11 @@ result<located_batch> remote_part::first_batch_with(const remote::manifest::time
     const auto trailer = trailer_of((*row)->metadata);
     if (!trailer)
       return tl::unexpected(trailer.error());
-    const auto& pieces = (*trailer)->chunks;
-    for (std::size_t piece = 0; piece < pieces.size(); ++piece) {
-      if (hides(pieces[piece].facts) || !holds(pieces[piece].times))
+    const auto& chunks = (*trailer)->chunks;
+    for (std::size_t chunk = 0; chunk < chunks.size(); ++chunk) {
+      if (hides(chunks[chunk].facts) || !holds(chunks[chunk].times))
         continue;
-      const auto in = pin(**trailer, piece);
+      const auto in = pin(**trailer, chunk);
       if (!in)
         return tl::unexpected(in.error());
       const auto& index = (*in)->index();
@@ -362,7 +363,7 @@ result<located_batch> remote_part::find_record_time(std::uint64_t time_ms, const
   return storage::find_record_time(segments_, time_ms, border_.number, now);
 }
 
-// Returns the times of the batches that are not deleted. A row or a piece that is deleted in part
+// Returns the times of the batches that are not deleted. A row or a chunk that is deleted in part
 // is loaded only if its times would change the result.
 result<greatest_times> remote_part::visible_times() {
   const auto row = first_visible_row();
@@ -380,25 +381,25 @@ result<greatest_times> remote_part::visible_times() {
   const auto trailer = trailer_of(row->metadata);
   if (!trailer)
     return tl::unexpected(trailer.error());
-  const auto& pieces = (*trailer)->chunks;
-  auto end = pieces.size();
-  for (; end > 0 && pieces[end - 1].facts.first_record >= hidden_; --end)
-    times = with_earlier(pieces[end - 1].times);
-  if (end == 0 || hides(pieces[end - 1].facts) || with_earlier(pieces[end - 1].times) == *times)
+  const auto& chunks = (*trailer)->chunks;
+  auto end = chunks.size();
+  for (; end > 0 && chunks[end - 1].facts.first_record >= hidden_; --end)
+    times = with_earlier(chunks[end - 1].times);
+  if (end == 0 || hides(chunks[end - 1].facts) || with_earlier(chunks[end - 1].times) == *times)
     return times;
   return pin(**trailer, end - 1).and_then([&](const auto& in) -> result<greatest_times> {
-    greatest_times of_piece;
+    greatest_times of_chunk;
     for (std::size_t at = 0; at < in->index().size(); ++at)
       if (const auto entry = in->index().entry(at); !hides(entry.first_record, entry.end_record()))
-        of_piece.continue_with({entry, {}});
+        of_chunk.continue_with({entry, {}});
     if (in->index().failed())
       return search_failed_in(*in);
-    return with_earlier(of_piece);
+    return with_earlier(of_chunk);
   });
 }
 
 result<located_batch>
-remote_part::end_of_last_piece_with(const remote::manifest::times_test& holds) {
+remote_part::end_of_last_chunk_with(const remote::manifest::times_test& holds) {
   const auto row =
       with_list([&](remote::manifest& list) { return list.find_times(list.first(), holds, true); });
   if (!row)
@@ -438,7 +439,7 @@ result<front_part::batch_pair> remote_part::find_newest_records(batch_number fro
   const auto first = first_batch_with(is_newest, now);
   auto last = first;
   if (first && below_s > 0U)
-    last = *below_s == above_s.value_or(0) ? above->second : end_of_last_piece_with(is_newest);
+    last = *below_s == above_s.value_or(0) ? above->second : end_of_last_chunk_with(is_newest);
   return last.map([&](const located_batch& second) { return batch_pair{*first, second}; });
 }
 

@@ -1,9 +1,9 @@
 // The remote part of an open log has its oldest segments in the bucket. The part finds their rows
-// in `remote/list`, and their batches in the node's piece cache. It never waits: a lookup that
-// lacks a trailer or a piece fails with not_here, and missing() says what has to be loaded.
+// in `remote/list`, and their batches in the node's chunk cache. It never waits: a lookup that
+// lacks a trailer or a chunk fails with not_here, and missing() says what has to be loaded.
 //
 // The part belongs to a log, on its thread. It keeps three rows and the gaps in memory, and holds
-// no descriptor and no piece between two calls. Other rows come through background_loads.
+// no descriptor and no chunk between two calls. Other rows come through background_loads.
 // Besides not_here the errors are those of storage::log's lookups; corrupt means a corrupted list.
 #pragma once
 
@@ -21,24 +21,25 @@ namespace lance::storage {
 
 class remote_part final : public front_part {
  public:
-  /// A consumer that continues gets so many pieces loaded ahead.
-  static constexpr std::uint64_t pieces_ahead = 8;
+  /// A consumer that continues gets so many chunks loaded ahead.
+  static constexpr std::uint64_t chunks_ahead = 8;
 
   /// The arguments in front of `summary` outlive the part.
   remote_part(const log_environment& environment, const log_policy& policy, damage_list& damage,
               segment_list& segments, remote::manifest_summary summary);
 
   // -- for readers -----------------------------------------------------------------------------
-  /// Returns the wish of the last call that has failed with not_here.
+  /// Returns the request of the last call that has failed with not_here.
   [[nodiscard]] const remote::chunk_request& missing() const noexcept { return missing_; }
-  /// Opens and pins the piece of a batch that a lookup has just found below the border. A read
+  /// Opens and pins the chunk of a batch that a lookup has just found below the border. A read
   /// takes it as read_operation::piece.
   [[nodiscard]] result<std::shared_ptr<remote::pinned_chunk>>
-  open_piece(const located_batch& batch);
-  /// The owner calls this after each read of a piece, with the offsets that were read. Returns the
-  /// pieces to load if the read continues an earlier one.
-  [[nodiscard]] std::vector<remote::chunk_request> wishes_ahead(byte_offset begin, byte_offset end);
-  /// A consumer will read at this offset, although its present reply has no room. A cached piece
+  open_chunk(const located_batch& batch);
+  /// The owner calls this after each read of a chunk, with the offsets that were read. Returns the
+  /// chunks to load if the read continues an earlier one.
+  [[nodiscard]] std::vector<remote::chunk_request> requests_ahead(byte_offset begin,
+                                                                  byte_offset end);
+  /// A consumer will read at this offset, although its present reply has no room. A cached chunk
   /// is then kept for it.
   void expect(byte_offset offset);
   /// A committed DeleteRecords has deleted the records below `first`. Lookups pass over their
@@ -74,7 +75,7 @@ class remote_part final : public front_part {
   [[nodiscard]] result<located_batch> find_record_time(std::uint64_t time_ms,
                                                        const moment& now) override;
   /// Below the border only hide_before() limits the range, and the second batch of the pair is an
-  /// empty one at the end of its piece.
+  /// empty one at the end of its chunk.
   [[nodiscard]] result<batch_pair> find_newest_records(batch_number from, batch_number end,
                                                        const moment& now) override;
   [[nodiscard]] result<batch_glance> glance_at(byte_offset offset) override;
@@ -105,7 +106,7 @@ class remote_part final : public front_part {
 
  private:
   using trailer_pointer = std::shared_ptr<const remote::segment_trailer>;
-  using wished_place = decltype(remote::chunk_request::place);
+  using requested_place = decltype(remote::chunk_request::place);
 
   void adopt(remote::manifest_summary next);
   result<remote::manifest_entry> load_row(std::uint64_t ordinal);
@@ -116,9 +117,10 @@ class remote_part final : public front_part {
   result<remote::manifest_entry> find_row(Place wanted, Place log_place::*member);
   result<remote::manifest_entry> row_at(std::uint64_t ordinal);
   result<remote::manifest_entry> first_visible_row();
-  result<trailer_pointer> trailer_of(const remote::segment_metadata& row, wished_place place = {});
+  result<trailer_pointer> trailer_of(const remote::segment_metadata& row,
+                                     requested_place place = {});
   result<std::shared_ptr<remote::pinned_chunk>> pin(const remote::segment_trailer& trailer,
-                                                    std::size_t piece);
+                                                    std::size_t chunk);
   template <class Place>
   result<located_batch> find_below_border(Place wanted, Place log_place::*member);
   result<located_batch> visible_batch(remote::pinned_chunk& in, std::optional<std::size_t> at);
@@ -126,7 +128,7 @@ class remote_part final : public front_part {
   result<greatest_times> visible_times();
   result<located_batch> first_batch_with(const remote::manifest::times_test& holds,
                                          const moment& now);
-  result<located_batch> end_of_last_piece_with(const remote::manifest::times_test& holds);
+  result<located_batch> end_of_last_chunk_with(const remote::manifest::times_test& holds);
   [[nodiscard]] bool hides(record_number first, record_number end) const noexcept {
     return first < hidden_ && end <= hidden_;
   }

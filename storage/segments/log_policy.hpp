@@ -71,8 +71,8 @@ struct log_environment {
   write_ahead_log* wal = nullptr;
   /// The logs of a shard report their commit groups here. Without it the load counts as low.
   direct_load* load = nullptr;
-  /// The node's cache has the loaded pieces of remote parts. Without it they are never here.
-  remote::chunk_cache* pieces = nullptr;
+  /// The node's cache has the loaded chunks of remote parts. Without it they are never here.
+  remote::chunk_cache* chunks = nullptr;
   /// A started log gets here what its lookups need from the disk. Without it they block.
   background_loads* loads = nullptr;
   /// Checks that written files are still at their paths. Without it the writers block for that.

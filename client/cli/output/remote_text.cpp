@@ -87,7 +87,7 @@ std::string remote_node_table(const std::vector<remote_node_report>& nodes) {
               {"LISTED", of(show_listing)}});
 }
 
-void add_node_troubles(fact_lines& to, const std::string& node, const wire::remote_report& report) {
+void add_node_problems(fact_lines& to, const std::string& node, const wire::remote_report& report) {
   const auto with_cause = [](const wire::remote_segment& segment) {
     return records_of(segment) + (segment.problem.empty() ? "" : ": " + segment.problem);
   };
@@ -165,21 +165,21 @@ remote_part_list remote_parts_of(const wire::topic_description& topic) {
 
 std::string remote_status_text(const std::vector<remote_node_report>& nodes) {
   std::vector<wire::remote_report> reports;
-  fact_lines troubles{0};
+  fact_lines problems{0};
   for (const auto& each : nodes) {
     const auto node = "node " + std::to_string(each.node.value) + ": ";
     if (!each.report) {
-      troubles.add_line(node + each.error);
+      problems.add_line(node + each.error);
       continue;
     }
     reports.push_back(*each.report);
-    add_node_troubles(troubles, node, *each.report);
+    add_node_problems(problems, node, *each.report);
   }
-  add_different_addresses(troubles, nodes);
+  add_different_addresses(problems, nodes);
   fact_lines facts{14};
   if (!reports.empty())
     add_bucket_facts(facts, reports);
-  return facts.take() + remote_node_table(nodes) + troubles.take();
+  return facts.take() + remote_node_table(nodes) + problems.take();
 }
 
 std::string remote_parts_text(const wire::topic_description& topic) {

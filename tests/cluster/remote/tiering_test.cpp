@@ -36,7 +36,7 @@ struct tiering_scene {
   }
 
   explicit tiering_scene(int segments) {
-    bench.environment().pieces = &cache;
+    bench.environment().chunks = &cache;
     REQUIRE(bench.open());
     for (int made = 0; made < segments; ++made) {
       bench.append_durably(8, 150);
@@ -457,13 +457,13 @@ TEST_CASE("tiering: a consumer that continues has eight chunks ahead, across seg
   const auto chunks_after_reading_to = [&](std::uint64_t record) {
     const auto end = scene.log().find_record(record_number{record}).value().entry.offset;
     for (int round = 0; round < 2; ++round) {
-      for (const auto& each : part.wishes_ahead(std::exchange(position, end), end))
+      for (const auto& each : part.requests_ahead(std::exchange(position, end), end))
         scene.loads.request(each);
       scene.pass(ms_in_ns);
     }
     return scene.cache.counts().loaded_chunks;
   };
-  (void)part.wishes_ahead(position, position);
+  (void)part.requests_ahead(position, position);
   CHECK(chunks_after_reading_to(1) == 1 + 8);
   CHECK(chunks_after_reading_to(7) == 2 + 8);
   CHECK(chunks_after_reading_to(8) == 3 + 8);

@@ -81,7 +81,7 @@ void site::starting(sim_broker& node, actors::shard_storage_options& options) {
   auto& tasks = tasks_.try_emplace(node.id, *this, node, has_wrong_prefix ? other_prefix_ : store)
                     .first->second;
   options.remote = &tasks.segments();
-  options.piece_bytes = chunk_bytes;
+  options.chunk_bytes = chunk_bytes;
   options.overdue_upload_ns = 3 * world.state_ns;
   // The node dies at one of the steps of an offload.
   node.disk.on_change = [this, &node](const std::string& name) {

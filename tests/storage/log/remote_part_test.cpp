@@ -27,7 +27,7 @@ struct remote_scene {
   }
 
   explicit remote_scene(std::uint64_t seed = 1) : files(seed) {
-    bench.environment().pieces = &cache;
+    bench.environment().chunks = &cache;
     REQUIRE((cache.clear() && bench.open()));
     for (std::uint64_t number = 1; number <= 60; ++number) {
       bench.clock.advance_ns(s_in_ns);
@@ -103,7 +103,7 @@ struct remote_scene {
     std::vector<std::byte> into(bytes);
     sync_read operation;
     if (first.number < log().border())
-      operation.piece = log().remote()->open_piece(first).value();
+      operation.piece = log().remote()->open_chunk(first).value();
     operation.start = first.entry.offset;
     operation.into = into;
     (void)bench.read(operation, operation.done);
@@ -155,8 +155,8 @@ TEST_CASE("remote part: readers get all batches, one piece at a time") {
   const auto found = here.awaited([&] { return log.find_record(record_number{16}); }).value();
   CHECK(here.cache.counts().loaded_chunks == 1);
   CHECK(here.read(found, 10'000).value().size() == 3 * 188);
-  CHECK(part.wishes_ahead(here.offset_of(17), here.offset_of(18)).empty());
-  const auto wishes = part.wishes_ahead(here.offset_of(18), here.offset_of(19));
+  CHECK(part.requests_ahead(here.offset_of(17), here.offset_of(18)).empty());
+  const auto wishes = part.requests_ahead(here.offset_of(18), here.offset_of(19));
   REQUIRE(wishes.size() == 3); // Two pieces of this segment follow, and then the next trailer.
   CHECK(wishes[2].metadata == here.entries[2]);
 
