@@ -255,9 +255,13 @@ outcome<> require_no_remote_segments(const connection_options& servers) {
                 " only in a bucket. Correct remote.url, or copy all objects of the previous prefix "
                 "to this "
                 "one. If they are lost for good, accept that with lnc topic delete-records first");
-      if (!notices.empty() || (!each.leader && !status->standalone))
+      // A single node names no leaders. Its partition is closed while it waits for a restore.
+      const bool is_closed = each.state == wire::partition_elsewhere || each.state == "opening" ||
+                             each.state == "not_open";
+      if (!notices.empty() || (status->standalone ? is_closed : !each.leader))
         return refuse(errc::timed_out,
-                      prefix + " may have remote segments: its leader does not answer");
+                      prefix +
+                          " may have remote segments: it is unavailable; see lnc cluster health");
     }
   }
   return {};
