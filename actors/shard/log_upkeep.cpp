@@ -8,6 +8,7 @@
 #include "actors/shard/log_lifecycle.hpp"
 #include "actors/shard/log_tiering.hpp"
 #include "actors/shard/shard_context.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
 #include "wire/kept_groups.hpp"
@@ -213,7 +214,12 @@ std::size_t log_upkeep::given_up(const shard_log& log, std::size_t committed,
     return first - committed + segments_given_up(expired - first, disk);
   };
   auto elsewhere = holds.low_local_start(*log.retention.hold->kept, shard_.now_ns());
-  if ((log.tiering == nullptr || runtime::planted(runtime::plant::remote_keep_for_gives_way)) &&
+  // A follower of version 0.5.0 reports only its low disk, which is enough without offloads.
+  const auto& copied = log.config.policy.remote;
+  const bool is_all_local =
+      log.tiering == nullptr || (shard_.home.formats().level() < runtime::recovery_level &&
+                                 files.remote() == nullptr && !(copied && copied->frees_disk));
+  if ((is_all_local || runtime::planted(runtime::plant::remote_keep_for_gives_way)) &&
       holds.has_low_disk(log.config.group.wanted, shard_.now_ns()))
     elsewhere = local_start_of(files);
   return std::max(count(elsewhere, disk_level::warn),
@@ -379,7 +385,7 @@ record_number log_upkeep::delete_segments(shard_log& log, record_number before) 
 
 // The sweep deletes objects by the start in `__meta`, so a copied log waits for that commit even
 // without other replicas. If it deleted first and crashed, it could not tell retention from lost
-// files. Only a full disk cannot wait.
+// files. `__meta` takes entries on a full disk, too.
 void log_upkeep::propose_start(shard_log& log, batch_number start, start_reason reason) {
   log.start.propose(start, reason, std::max(log.files->durable_next(), log.files->border()));
   if (!log.replica.core().leads_alone())
@@ -388,7 +394,7 @@ void log_upkeep::propose_start(shard_log& log, batch_number start, start_reason 
       log.tiering != nullptr && !runtime::planted(runtime::plant::remote_lone_start_unreported);
   if (is_copied)
     shard_.tiering->report_start(log);
-  if (!is_copied || shard_.disk_full)
+  else
     commit_start(log, start);
 }
 
