@@ -12,14 +12,14 @@
 
 namespace lance::actors {
 
-/// The metadata actor or the actor of groups carries out cluster::manager_host::capture().
+/// The metadata actor or the group actor carries out cluster::remote::manager_host::capture().
 struct capture_tables {
   log_id log;
   byte_offset from;
   std::function<void(std::optional<cluster::remote::captured_tables>)> reply;
 };
 
-/// The metadata actor carries out cluster::manager_host::commit().
+/// The metadata actor carries out cluster::remote::manager_host::commit().
 struct commit_bucket_entries {
   term in_term;
   cluster::remote::encoded_entries entries;

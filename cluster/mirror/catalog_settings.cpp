@@ -97,8 +97,8 @@ judged_settings judge_settings(const wire::topic_settings& effective,
   if (tiering != mirror_tiering::in_use || wire::is_tiered(judged.kept))
     return judged;
   // The remote part here may have records that the source still has on its disks. It therefore
-  // stays until the source deletes them, unless the topic is to be compacted, which excludes
-  // tiering.
+  // stays until the source deletes them. Compaction excludes tiering, so a topic that is to be
+  // compacted ends its tiering.
   if (wire::is_compacted(judged.kept)) {
     wire::set(judged.kept, wire::remote_delete_setting, "true");
     return judged;
