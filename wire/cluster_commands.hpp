@@ -236,11 +236,15 @@ struct move_replicas_request {
       replicas{}; ///< preferred leader first; 1 to topic_replicas_max, all distinct
   /// Nodes whose copies are gone for good: the others go on with what they have.
   std::vector<node_id> lost{};
+  /// Sent by a node after a declared loss: the log has lost all replicas, and is restored on the
+  /// first one of `replicas`.
+  bool restore = false;
   static void layout(auto& self, auto& io) {
     io("topic", self.topic, {.required = true});
     io("partition", self.partition);
     io("replicas", self.replicas, {.required = true, .count_max = topic_replicas_max});
     io("lost", self.lost, {.sparse = true, .count_max = topic_replicas_max});
+    io("restore", self.restore, {.sparse = true});
   }
   friend bool operator==(const move_replicas_request&, const move_replicas_request&) = default;
 };

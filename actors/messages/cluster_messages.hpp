@@ -234,6 +234,11 @@ struct leader_report {
   std::vector<wire::start_report> starts{};
 };
 
+/// To the metadata actor: after a declared loss, no remaining replica can continue the log.
+struct election_declined {
+  log_id log;
+};
+
 /// To storage, before the node stops: the leadership of all logs goes to other nodes, as far as
 /// they are connected. `logs_handed_over` answers when no log is led here that another node could
 /// lead.
@@ -327,6 +332,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::member_tick)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::metadata_charge)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::read_journal_on)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::leader_report)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::election_declined)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::hand_over_logs)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::logs_handed_over)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::replica_routes)

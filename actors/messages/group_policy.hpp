@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "cluster/raft/membership.hpp"
@@ -22,9 +23,11 @@ struct group_policy {
   std::shared_ptr<move_throttle> throttle{}; ///< The pointer is null for internal logs.
   /// The topic's settings subject repairs and added replicas to the throttle too, not only moves.
   bool listed_as_throttled = false;
-  bool from_bucket = false; ///< See cluster::replica_identity, also for the next two.
+  bool from_bucket = false; ///< See cluster::replica_identity, also for the next three.
   byte_offset reached_offset{};
   record_number reached_record{};
+  term first_term{};
+  std::optional<record_number> required_end{}; ///< See cluster::replica::set_losses().
 };
 
 /// Returns whether other nodes have, or had, replicas of an internal log.

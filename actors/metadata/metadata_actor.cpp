@@ -126,6 +126,7 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const shard_verdict& what) { cluster_->changed(what); },
       [this](const log_condition& what) { cluster_->changed(what); },
       [this](const compaction_condition& what) { cluster_->changed(what); },
+      [this](const election_declined& what) { cluster_->give_up_replica(what.log); },
       [this](const capture_tables& wanted) { bucket_->capture(wanted); },
       [this](commit_bucket_entries& wanted) { bucket_->commit(std::move(wanted)); },
       [this](const bucket_change_ended& what) { bucket_->answer(what); },

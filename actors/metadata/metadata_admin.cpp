@@ -287,6 +287,8 @@ void metadata_actor::admin_part::move(const reply_address& to,
   const auto* placed = find(to, asked.topic, asked.partition);
   if (placed == nullptr)
     return;
+  if (asked.restore)
+    return restore_on(to, *placed, asked.replicas.front());
   const auto& places = actor_.contents_.places;
   const auto refuse = [&](node_id node, std::string_view why) {
     actor_.refuse(to, errc::invalid_request,
@@ -323,6 +325,28 @@ void metadata_actor::admin_part::move(const reply_address& to,
          [this, log = placed->log] {
            return wire::encode(health_.row_of(*actor_.contents_.places.find(log)));
          });
+}
+
+// The mark comes first, and has no effect on a replica that has files. The other replicas know the
+// previous voters, with whose empty successors they could elect a second leader. So one placement
+// removes them, and the next one adds them again.
+void metadata_actor::admin_part::restore_on(const reply_address& to, cluster::log_placement row,
+                                            node_id node) {
+  if (row.lost.empty() || !row.open_on(node) ||
+      actor_.contents_.places.formats() < runtime::recovery_level)
+    return actor_.refuse(to, errc::invalid_request,
+                         "the partition is not recovering from a declared loss on this node");
+  const auto wanted = std::exchange(row.replicas, {node});
+  row.created = row.replicas;
+  row.leaving.clear();
+  row.lost.clear();
+  const auto ignore = [](const journal_writer::outcome&) {}; // The journal keeps the order.
+  actor_.journal_.append(
+      encode(cluster::remote::bucket_entry{cluster::remote::log_loss_kept{row.log}}), ignore);
+  leader_.write(cluster::log_placed{row}, ignore);
+  row = cluster::with_replicas(row, wanted);
+  change(to, cluster::log_placed{row}, {},
+         [this, row] { return wire::encode(health_.row_of(row)); });
 }
 
 // Every node has a replica of each log of consumer groups, so a loss concerns all of these logs.

@@ -48,6 +48,7 @@ class metadata_actor::admin_part {
   void add(const reply_address& to, const wire::add_node_request& asked);
   void remove(const reply_address& to, const wire::named_node& asked);
   void move(const reply_address& to, const wire::move_replicas_request& asked);
+  void restore_on(const reply_address& to, cluster::log_placement row, node_id node);
   void recover_group_logs(const reply_address& to, const wire::move_replicas_request& asked);
   void write_throttles(const reply_address& to, const wire::throttle_change& wanted);
   void finish_upgrade(const reply_address& to);

@@ -113,8 +113,9 @@ metadata_actor::bucket_part::plan_skips(wire::bucket_changed& response) const {
     loss.skips_unreadable = true;
     entries.push_back(encode(
         cluster::remote::bucket_entry{cluster::remote::folders_kept{log, log_id{log.value + 1}}}));
+    if (actor_.follows_source(topic->name)) // A mirror fetches the skipped offsets again.
+      entries.push_back(forgotten_upload_entry(log));
     entries.push_back(encode(cluster::remote::bucket_entry{loss}));
-    entries.push_back(forgotten_upload_entry(log));
   }
   return entries;
 }

@@ -13,6 +13,8 @@
 #include "actors/metadata/metadata_cluster.hpp"
 #include "actors/metadata/metadata_replicas.hpp"
 #include "actors/remote/service.hpp"
+#include "cluster/replica/open_replica.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "storage/format/log_start.hpp"
 
@@ -25,6 +27,7 @@ using lost_log_bounds = cluster::remote::restore_claim::bounds;
 /// `__groups` may have lost its majority too, and is recovered only after the partitions.
 constexpr std::uint64_t lost_log_groups_timeout_ns = 60 * s_in_ns;
 constexpr std::chrono::milliseconds lost_log_groups_pause{250};
+constexpr std::chrono::milliseconds lost_log_request_pause{1'000};
 constexpr std::chrono::milliseconds lost_log_store_pause{5'000};
 /// A follower learns of the last commits only from the next heartbeat, or from the next leader if
 /// the lost node was the coordinator. So the logs must have had leaders for two seconds.
@@ -32,12 +35,6 @@ constexpr unsigned lost_log_steady_lookups = 9;
 constexpr std::size_t lost_log_calls_max = 32;
 /// No part of the actor waits for this cookie. The next lookup shows whether a call has worked.
 constexpr std::uint64_t lost_log_call_cookie = std::uint64_t{1} << 40U;
-
-// A mirror fetches the lost records again, at their previous offsets.
-bool is_refetched(const journal_contents& tables, const cluster::topic& topic) {
-  const auto* mirrored = tables.mirrors.find_topic(topic.name);
-  return mirrored != nullptr && !mirrored->deleted && !mirrored->is_forked();
-}
 
 wire::log_begin furthest_reader(const journal_contents& tables, const cluster::log_placement& row,
                                 const group_positions& found) {
@@ -81,9 +78,72 @@ std::vector<node_call> calls_that_clamp(const group_positions& found, const lost
 
 } // namespace
 
+// No other replica can win an election while this one is closed, because it needs all votes.
+void metadata_actor::replica_part::give_up(log_id log) {
+  const auto* row = actor_.contents_.places.find(log);
+  const auto known = here_.find(log);
+  if (row == nullptr || row->lost.empty() || known == here_.end() || known->second.going)
+    return;
+  const auto directory = actor_.directory_.log_directory(known->second.topic, row->partition);
+  // The replica may be the last copy, so it stays, and declines again, while the store is away.
+  if (auto* service = actor_.options_.bucket;
+      service != nullptr &&
+      !service->segments().status().access(actor_.clock_.steady_ns()).reads.value_or(false) &&
+      actor_.contents_.bucket.uploaded_end(log, row->start) != record_number{} &&
+      !cluster::lacks_replica(*actor_.options_.member.door, directory, log))
+    return runtime::log(
+        runtime::log_level::error, "lost_log_not_restored",
+        {{"log", log.value},
+         {"directory", directory},
+         {"reason", "the bucket has more records than this replica, and cannot be read"},
+         {"effect", "the partition is unavailable. If the store is gone for good, restart this "
+                    "node without [remote] to continue from the replica"}});
+  given_up_.insert(log);
+  remove(log);
+  request_restore(log, directory);
+}
+
+// The request follows the removal, so that no crash leaves the old files to a log that is marked.
+void metadata_actor::replica_part::request_restore(log_id log, const std::string& directory) {
+  if (!given_up_.contains(log))
+    return;
+  const auto* row = actor_.contents_.places.find(log);
+  const auto* topic = row == nullptr ? nullptr : actor_.contents_.topics.find(row->topic);
+  if (topic != nullptr && !here_.contains(log)) {
+    if (!cluster::lacks_replica(*actor_.options_.member.door, directory, log)) {
+      given_up_.erase(log); // The removal has failed, and the next election repeats it.
+      return place(log);
+    }
+    const auto request =
+        wire::encode(wire::move_replicas_request{.topic = topic->name,
+                                                 .partition = row->partition,
+                                                 .replicas = {actor_.options_.node},
+                                                 .restore = true});
+    actor_.send(actor_.routes_.networks.back(), // The forwarder is the last network.
+                node_calls{caf::actor_cast<caf::actor>(&actor_),
+                           {command_call(lost_log_call_cookie, wire::command::move_replicas,
+                                         as_bytes(request))}});
+  }
+  const auto cookie =
+      actor_.remember([this, log, directory](bool, errc) { request_restore(log, directory); });
+  actor_.delayed_send(&actor_, lost_log_request_pause, log_opened{log, cookie, true, {}});
+}
+
+term metadata_actor::replica_part::first_term_of_lost(log_id log) const {
+  const auto* report = actor_.leaders_.report_of(log);
+  const auto known = report != nullptr ? report->in_term : term{};
+  const auto& tables = actor_.contents_;
+  // The terms of a mirrored topic must stay far below wire::mirror_epoch_margin.
+  constexpr std::uint64_t mirrored_step = 1024;
+  if (tables.mirrors.find_topic(tables.topics.find(tables.places.find(log)->topic)->name) !=
+      nullptr)
+    return term{known.value + mirrored_step};
+  return cluster::remote::first_term_after_loss(actor_.clock_.wall_ns(), known);
+}
+
 bool metadata_actor::replica_part::restores(const cluster::topic& topic,
                                             const cluster::log_placement& row,
-                                            wire::log_begin& begin) {
+                                            std::optional<wire::log_begin>& begin) {
   const auto log = row.log;
   const auto& options = actor_.options_;
   if (const auto known = restoring_.find(log); known != restoring_.end()) {
@@ -96,7 +156,7 @@ bool metadata_actor::replica_part::restores(const cluster::topic& topic,
   if (!actor_.contents_.bucket.was_lost(log) || row.created != std::vector{options.node})
     return false;
   const auto directory = actor_.directory_.log_directory(topic.name, row.partition);
-  if (!cluster::remote::awaits_restore(*options.member.door, directory, log))
+  if (!cluster::lacks_replica(*options.member.door, directory, log))
     return false;
   restoring_[log] = {topic.name, directory, std::make_shared<cluster::remote::restore_claim>(),
                      actor_.clock_.steady_ns() + lost_log_groups_timeout_ns};
@@ -142,7 +202,8 @@ void metadata_actor::replica_part::readers_found(log_id log, const group_positio
   const auto& row = *tables.places.find(log);
   const auto& topic = *tables.topics.find(row.topic);
   auto& state = restoring_.at(log);
-  const bool has_readers = !is_refetched(tables, topic);
+  // A mirror fetches the lost records again, at their previous offsets.
+  const bool has_readers = !actor_.follows_source(topic.name);
   const auto may_wait = [&] {
     return has_readers && actor_.clock_.steady_ns() < state.deadline_ns;
   };
@@ -163,7 +224,7 @@ void metadata_actor::replica_part::readers_found(log_id log, const group_positio
   if (!bounds) {
     if (has_readers)
       state.begin = furthest_reader(tables, row, found);
-    if (restores_from_bucket(topic, row))
+    if (restores_from_bucket(topic, row) || passes_skipped_uploads(row))
       return;
     if (is_current) // The log may have waited long for the operator.
       state.deadline_ns = actor_.clock_.steady_ns() + lost_log_groups_timeout_ns;
@@ -171,17 +232,13 @@ void metadata_actor::replica_part::readers_found(log_id log, const group_positio
     if (has_readers)
       state.begin.record = std::max(state.begin.record, tables.bucket.first_record(log));
     const auto first = topic.begin_of(row.partition);
-    storage::log_place begin{row.start, std::max(first.offset, state.begin.offset),
-                             std::max(first.record, state.begin.record)};
-    // `lance new-cluster`, or an earlier start of this node, may have decided where the log begins.
-    if (auto& files = *actor_.options_.member.door; files.exists(state.directory)) {
-      const auto noted =
-          storage::read_log_start(files, state.directory, log).value_or(std::nullopt);
-      begin = {row.start, noted ? noted->next_offset : first.offset,
-               noted ? noted->next_record : first.record};
-    }
-    if (state.begin != wire::log_begin{})
-      state.begin = {begin.offset, begin.record};
+    // `lance new-cluster` has noted how far the readers and its own replica had come.
+    const auto noted = storage::read_log_start(*actor_.options_.member.door, state.directory, log)
+                           .value_or(std::nullopt)
+                           .value_or(storage::log_start{});
+    state.begin = {std::max({first.offset, state.begin.offset, noted.next_offset}),
+                   std::max({first.record, state.begin.record, noted.next_record})};
+    const storage::log_place begin{row.start, state.begin.offset, state.begin.record};
     bounds = lost_log_bounds{begin, begin};
   }
   auto calls = calls_that_clamp(found, *bounds);
@@ -239,8 +296,14 @@ bool metadata_actor::replica_part::restores_from_bucket(const cluster::topic& to
   if (!is_copied && !is_undecided)
     return false;
   wanted.skips_unreadable = loss != table.losses().end() && loss->second.skips_unreadable;
-  wanted.reached = {{}, state.begin.offset, state.begin.record};
+  wanted.reached = {{}, state.begin.offset, std::max(state.begin.record, wanted.uploaded_end)};
+  wanted.least_term = first_term_of_lost(log);
   wanted.keeps_reached = true;
+  // Version 0.5.0 deletes each remote segment of a topic whose tiering it has ended.
+  if (actor_.directory_.formats().level() < runtime::recovery_level &&
+      !wire::is_tiered(topic.policy.settings) &&
+      wire::value_of(topic.policy.settings, wire::remote_ended_setting) == "true")
+    wanted.needs_disk = true;
   wanted.awaits_missing = is_copied && is_undecided;
   const auto cookie = restore_step(log, [this, log](bool made) {
     if (!made)
@@ -253,6 +316,23 @@ bool metadata_actor::replica_part::restores_from_bucket(const cluster::topic& to
                                  options.node,      table.ownership().store,  state.claim};
   lost.is_copied = is_copied;
   options.bucket->restore(std::move(lost), cookie);
+  return true;
+}
+
+// The records then count as deleted, so no restore returns them, and no new record reuses their
+// offsets. Their objects are kept.
+bool metadata_actor::replica_part::passes_skipped_uploads(const cluster::log_placement& row) {
+  const auto& table = actor_.contents_.bucket;
+  const auto loss = table.losses().find(row.log);
+  const auto uploaded = table.uploads().find(row.log);
+  if (loss == table.losses().end() || !loss->second.skips_unreadable ||
+      uploaded == table.uploads().end())
+    return false;
+  const auto& end = uploaded->second;
+  if (end.batch <= row.start && end.record <= table.first_record(row.log))
+    return false;
+  actor_.send(&actor_, leader_report{{}, {}, {{row.log, end.batch, end.record}}});
+  find_readers_after(row.log, lost_log_request_pause);
   return true;
 }
 

@@ -9,6 +9,7 @@
 #include "actors/metadata/metadata_cluster.hpp"
 #include "actors/metadata/throttle_limits.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::actors {
 
@@ -55,7 +56,11 @@ void metadata_actor::replica_part::place(log_id log, bool awaited) {
     actor_.tell_partition(log, topic == nullptr ? std::nullopt : std::optional{topic->id});
   if (awaited && topic != nullptr && !actor_.options_.member.alone)
     arrive_late(log);
-  if (topic != nullptr && row->open_on(actor_.options_.node))
+  const bool is_wanted = topic != nullptr && row->open_on(actor_.options_.node);
+  if (is_wanted && !row->lost.empty() && given_up_.contains(log))
+    return;
+  given_up_.erase(log);
+  if (is_wanted)
     return open(*topic, *row);
   cancel_restore(log);
   if (const auto known = here_.find(log); known != here_.end() && !known->second.going)
@@ -98,7 +103,7 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   }
   const auto shard = actor_.shard_of(log);
   const bool is_new = !here_.contains(log);
-  wire::log_begin reached;
+  std::optional<wire::log_begin> reached;
   if (is_new && restores(topic, row, reached))
     return actor_.tell_placed(log, row.replicas);
   if (is_new) {
@@ -116,8 +121,17 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
                               options.retention,
                               uses_bucket ? options.remote : wire::remote_node{}};
   auto config = log_config_of(node, topic, row, actor_.contents_.bucket, follows_source);
-  config.group.reached_offset = reached.offset;
-  config.group.reached_record = reached.record;
+  if (reached) {
+    config.group.reached_offset = reached->offset;
+    config.group.reached_record = reached->record;
+    config.group.first_term = first_term_of_lost(log);
+  }
+  // The operator removes `[remote]` to continue from a lagging replica whose store is gone.
+  if (const auto& table = actor_.contents_.bucket;
+      actor_.contents_.places.formats() >= runtime::recovery_level)
+    config.group.required_end =
+        std::max(table.first_record(log),
+                 options.bucket != nullptr ? table.uploaded_end(log, row.start) : record_number{});
   config.group.throttle = throttle_;
   config.requester = caf::actor_cast<caf::actor>(&actor_);
   config.cookie = actor_.remember(

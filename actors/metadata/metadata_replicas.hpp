@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -43,6 +44,9 @@ class metadata_actor::replica_part {
   void arrive_soon(log_id log);
   /// The replica votes, and has all that was committed when it was opened.
   void caught_up(log_id log);
+  /// The replica has declined its election after a declared loss. It is quarantined, and the log is
+  /// then restored here as one that has lost all replicas.
+  void give_up(log_id log);
   /// Returns the internal logs of which that is not known yet.
   [[nodiscard]] std::vector<log_id> lagging_internal_logs() const;
   /// Returns whether this node is to get replicas that it has not begun to open.
@@ -73,7 +77,10 @@ class metadata_actor::replica_part {
   /// Returns true while a log that has lost all replicas is being prepared. Afterwards `begin` is
   /// where the log begins if it has no files.
   bool restores(const cluster::topic& topic, const cluster::log_placement& row,
-                wire::log_begin& begin);
+                std::optional<wire::log_begin>& begin);
+  /// Asks the leader of `__meta` to record the loss of a log that was given up, until it has.
+  void request_restore(log_id log, const std::string& directory);
+  [[nodiscard]] term first_term_of_lost(log_id log) const;
   /// Returns a cookie for log_opened that runs `step`, unless the restore was cancelled.
   std::uint64_t restore_step(log_id log, std::function<void(bool made)> step);
   void find_readers(log_id log);
@@ -81,6 +88,9 @@ class metadata_actor::replica_part {
   void readers_found(log_id log, const group_positions& found);
   /// Returns true if a restore from the bucket has begun.
   bool restores_from_bucket(const cluster::topic& topic, const cluster::log_placement& row);
+  /// Returns true while the log start offset is being advanced past the uploaded records that the
+  /// operator has skipped.
+  bool passes_skipped_uploads(const cluster::log_placement& row);
   /// The log is deleted or has moved, and then counts as a replica that is to be removed.
   void cancel_restore(log_id log);
   void arrive_late(log_id log);
@@ -91,6 +101,7 @@ class metadata_actor::replica_part {
   metadata_actor& actor_;
   std::map<log_id, replica_here> here_;
   std::map<log_id, restoring_log> restoring_;
+  std::set<log_id> given_up_; // These logs stay closed until their placement has no lost node.
   std::set<log_id> current_internal_logs_;
   cluster::node_start start_;
   bool opened_without_bucket_ = false; // A log has got its policy while no bucket could be used.

@@ -81,8 +81,7 @@ struct log_lifecycle::removal final : runtime::blocking_job {
           log_level::warning, "damaged_replica_quarantined",
           {{"log", wanted.log.value},
            {"directory", kept_in},
-           {"remedy",
-            "the partition has other replicas: delete this directory when it is not needed"}});
+           {"remedy", "delete this directory once the partition is healthy and has its records"}});
     if (!outcome)
       runtime::log(log_level::error, "log_removal_failed",
                    {{"directory", directory}, {"error", std::strerror(outcome.error().system)}});
@@ -161,6 +160,7 @@ cluster::replica_identity log_lifecycle::identity_of(const open_log& wanted) con
   who.from_bucket = wanted.group.from_bucket;
   who.reached_offset = wanted.group.reached_offset;
   who.reached_record = wanted.group.reached_record;
+  who.first_term = wanted.group.first_term;
   return who;
 }
 

@@ -179,7 +179,8 @@ void log_replica::apply_losses() {
         return core().members().votes(node);
       });
   has_losses_ = count && !losses.lost.empty();
-  replica_->set_losses(count ? losses : cluster::group_losses{}, log_.config.group.start);
+  replica_->set_losses(count ? losses : cluster::group_losses{}, log_.config.group.start,
+                       log_.config.group.required_end);
 }
 
 // Where the index cannot be read, readers of records still see none that are deleted. In a remote
@@ -692,6 +693,8 @@ void log_replica::report_counts() {
   if (now == counted_)
     return;
   const auto before = std::exchange(counted_, now);
+  if (now.elections_declined > before.elections_declined)
+    shard_.send(shard_.routes.metadata, election_declined{log_.id});
   auto& metrics = shard_.metrics;
   metrics.add(counter::group_messages_dropped, now.messages_dropped + now.messages_starved -
                                                    before.messages_dropped -

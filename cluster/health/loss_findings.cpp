@@ -47,9 +47,8 @@ std::vector<wire::finding> loss_findings(const metadata& topics, const topology&
                  (lost.count > 1 ? " and " + std::to_string(lost.count - 1) + " more" : "") +
                  " were lost with the last replica" +
                  (table.has_bucket() ? ", except those in the bucket" : "");
-  lost.remedy = "restart the Kafka clients of the topic: they may hang, because the leader epoch "
-                "can go back. Produce the lost records again if you can, and give the topic more "
-                "replicas. This warning ends a day after the loss";
+  lost.remedy = "produce the lost records again if you can, and give the topic more replicas. This "
+                "warning ends a day after the loss";
   if (table.has_bucket())
     lost.remedy += ". If the partition stays without a leader, the event lost_log_not_restored has "
                    "the reason. To continue without the records that it waits for: lnc remote "

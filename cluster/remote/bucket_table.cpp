@@ -101,6 +101,7 @@ result<> bucket_table::apply_recovery(const bucket_entry& entry, const auto& is_
     if (!is_known(loss->log))
       return fail(errc::topic_not_found);
     losses_[loss->log] = *loss;
+    lost_.insert(loss->log);
   } else if (const auto* upload = std::get_if<uploaded_end_kept>(&entry)) {
     if (!is_known(upload->log))
       return fail(errc::topic_not_found);
@@ -171,9 +172,10 @@ void bucket_table::follow(const topology_entry& entry, const topology& places) {
       losses_[log] = {log};
   // The remaining replicas may have missed a DeleteRecords, and reuse its offsets for new records,
   // which a restore must not hide. Their leader reports its own log start offset again.
+  // A log with recorded uploads continues after these and after its deletion, and reuses neither.
   const auto* placed = std::get_if<log_placed>(&entry);
   if (placed != nullptr && emptied.empty() && !placed->row.lost.empty() &&
-      may_lose_batches(entry, places))
+      !uploads_.contains(placed->row.log) && may_lose_batches(entry, places))
     first_records_.erase(placed->row.log);
 }
 

@@ -164,7 +164,7 @@ struct rewind_settled {
   static void layout(auto& self, auto& io) { io(self.group); }
   friend bool operator==(const rewind_settled&, const rewind_settled&) = default;
 };
-/// The latest loss of all replicas of a log.
+/// The latest loss of all replicas of a log. It implies remote_log_lost.
 struct log_loss_kept {
   log_id log{};
   std::uint64_t wall_ms = 0;     ///< 0 until the leader of `__meta` has dated the loss.

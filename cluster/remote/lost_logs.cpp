@@ -6,7 +6,7 @@
 #include "cluster/remote/bucket_listing.hpp"
 #include "cluster/remote/owner_object.hpp"
 #include "runtime/log.hpp"
-#include "storage/format/log_files.hpp"
+#include "storage/format/layout.hpp"
 #include "storage/format/log_start.hpp"
 #include "storage/node/data_dir.hpp"
 
@@ -55,13 +55,14 @@ void report_restored_log(const lost_log& lost, const log_outcome& found) {
 
 } // namespace
 
-// The start marker of an emptied log is the only one without a `last_key`.
-bool awaits_restore(storage::disk& files, const std::string& directory, log_id log) {
-  const auto found = storage::list_log_files(files, directory);
-  if (!found || !found->segments.empty())
-    return false;
-  const auto start = storage::read_log_start(files, directory, log);
-  return start && (!*start || (*start)->last_key == wire::sort_key{});
+// Kafka's clients ignore a leader whose epoch is lower than one that they have seen, and only the
+// lost replicas knew the last term. The clock outruns the elections of any log.
+term first_term_after_loss(std::uint64_t wall_ns, term last_known) noexcept {
+  constexpr std::uint64_t origin_s = 1'767'225'600; // 2026-01-01
+  constexpr std::uint64_t seconds_per_term = 4;
+  constexpr std::uint64_t by_clock_max = 1U << 29U; // Leader epochs have 31 bits.
+  const auto by_clock = (std::max(wall_ns / s_in_ns, origin_s) - origin_s) / seconds_per_term;
+  return term{std::max(std::min(by_clock, by_clock_max), last_known.value + 1)};
 }
 
 void lost_logs::add(lost_log lost) {

@@ -15,9 +15,9 @@
 
 namespace lance::cluster::remote {
 
-/// Returns whether the log's directory is missing, or has only the start marker of an emptied log.
-/// Blocks briefly.
-[[nodiscard]] bool awaits_restore(storage::disk& files, const std::string& directory, log_id log);
+/// Returns a term above all that a lost log has had. `last_known` is the highest one that this node
+/// has heard of.
+[[nodiscard]] term first_term_after_loss(std::uint64_t wall_ns, term last_known) noexcept;
 
 /// Any thread may cancel a restore. Once cancel() has returned, the directory stays as it is.
 class restore_claim : public runtime::cancellable {

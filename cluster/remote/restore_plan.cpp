@@ -173,6 +173,7 @@ log_plan plan_restored_log(const wanted_log& wanted, std::vector<stored_segment>
     newest_term = std::max(newest_term, each.key.in_term);
   if (!segments.empty() || !lists.empty())
     plan.next_term = term{newest_term.value + 1};
+  plan.next_term = std::max(plan.next_term, wanted.least_term);
 
   const auto start = wanted.least.number;
   std::erase_if(segments, [&](const stored_segment& each) {
@@ -217,7 +218,7 @@ log_plan plan_restored_log(const wanted_log& wanted, std::vector<stored_segment>
     auto end =
         furthest_of(furthest_of(plan.end, stored_end), furthest_of(wanted.least, wanted.reached));
     // `log.start` is written only for a log that starts after batch 1.
-    if (end != wanted.least || wanted.first_kept != record_number{})
+    if (end != wanted.least || wanted.first_kept != record_number{} || wanted.least_term != term{})
       end.number = std::max(end.number, batch_number{2});
     const auto deleted_end =
         std::max(wanted.least.record, plan.is_empty() ? stored_end.record : record_number{});

@@ -39,6 +39,7 @@ struct wanted_log {
   bool skips_unreadable = false; ///< Whether an object that the store refuses becomes a gap.
   bool awaits_missing = false;   ///< Whether log_plan::missing_before fails the restore.
   record_number uploaded_end{};  ///< See bucket_table::uploaded_end().
+  term least_term{};             ///< Lower bound of log_plan::next_term.
 
   [[nodiscard]] bool skips(const store_failure& failure) const noexcept {
     return skips_unreadable && failure.fault == store_fault::refused;

@@ -9,6 +9,7 @@
 #include "storage/compaction/compacted_list.hpp"
 #include "storage/disk/small_files.hpp"
 #include "storage/format/layout.hpp"
+#include "storage/format/log_files.hpp"
 #include "storage/node/data_dir.hpp"
 #include "storage/node/log_extents.hpp"
 #include "storage/recovery/compacted_recovery.hpp"
@@ -249,20 +250,29 @@ result<> opening::finish_new_start() {
 // to be numbered from the start that retention had decided for the lost ones: below it, they would
 // be deleted as if they were old.
 result<> opening::begin_after_loss() {
-  const bool was_read =
-      who_.reached_offset != byte_offset{} || who_.reached_record != record_number{};
+  const bool is_prepared = who_.first_term != term{};
   // Only a log that begins after its first batch has a file that says where it begins.
-  const auto first = was_read ? std::max(who_.start, batch_number{2}) : who_.start;
-  if (first == storage::first_batch_number || who_.created.voters != std::vector{who_.self} ||
-      door_.exists(policy_.directory) ||
-      (environment_.extents != nullptr && environment_.extents->find(policy_.log)))
+  auto first = is_prepared ? std::max(who_.start, batch_number{2}) : who_.start;
+  if (first == storage::first_batch_number || who_.created.voters != std::vector{who_.self})
     return {};
-  const auto state = replica_state::at(policy_.log, first, term{}, {{}, who_.created});
+  if (door_.exists(policy_.directory)) {
+    if (!is_prepared || !lacks_replica(door_, policy_.directory, policy_.log))
+      return {};
+    const auto noted = storage::read_log_start(door_, policy_.directory, policy_.log);
+    first =
+        std::max(first, noted.value_or(std::nullopt).value_or(storage::log_start{}).next_number);
+    if (environment_.extents != nullptr)
+      environment_.extents->forget(policy_.log);
+  } else if (environment_.extents != nullptr && environment_.extents->find(policy_.log)) {
+    return {};
+  }
+  const auto state = replica_state::at(policy_.log, first, who_.first_term, {{}, who_.created});
   storage::log_start start;
   start.log = policy_.log;
   start.next_number = first;
   start.next_offset = who_.reached_offset;
   start.next_record = who_.reached_record;
+  start.last_term = who_.first_term;
   return begin_replica_at(door_, policy_.directory, state, start, {}, storage::first_batch_number,
                           storage::first_batch_number);
 }
@@ -413,6 +423,16 @@ void opening::give_up(std::string_view why) {
 }
 
 } // namespace
+
+// A replica without segments has a term or a key in its `log.start`.
+bool lacks_replica(storage::disk& files, const std::string& directory, log_id log) {
+  const auto found = storage::list_log_files(files, directory);
+  if (!found || !found->segments.empty())
+    return false;
+  const auto start = storage::read_log_start(files, directory, log);
+  return start &&
+         (!*start || ((*start)->last_key == wire::sort_key{} && (*start)->last_term == term{}));
+}
 
 result<opened_replica> open_replica(const storage::log_environment& environment,
                                     const storage::log_policy& policy,

@@ -45,7 +45,12 @@ struct replica_identity {
   /// The highest committed position in a lost log, which begins there if it has no files.
   byte_offset reached_offset{};
   record_number reached_record{};
+  term first_term{}; ///< Set for a lost log that is to begin empty, in this term.
 };
+
+/// Returns whether the log's directory is missing, or has only the start that `lance new-cluster`
+/// has noted. Blocks briefly.
+[[nodiscard]] bool lacks_replica(storage::disk& files, const std::string& directory, log_id log);
 
 /// Finishes what a crash left half done: a retention that was decided, a new start. The segment
 /// that a replicated log ends in is the active one on return, however the last process ended: where

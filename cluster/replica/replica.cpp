@@ -199,7 +199,9 @@ void replica::set_may_idle(bool may_idle) {
     core_->set_may_idle(may_idle_);
 }
 
-void replica::set_losses(const group_losses& what, batch_number start) {
+void replica::set_losses(const group_losses& what, batch_number start,
+                         std::optional<record_number> required_end) {
+  required_end_ = what.lost.empty() ? std::nullopt : required_end;
   start_at_loss_ = what.lost.empty() ? batch_number{} : start;
   losses_ = what;
   if (core_)

@@ -97,10 +97,11 @@ struct replica_places {
 
 /// For the metrics; since the beginning. What was not done:
 struct replica_counts {
-  std::uint64_t messages_dropped = 0; ///< while the replica was busy
-  std::uint64_t messages_refused = 0; ///< batches that do not verify or do not fit
-  std::uint64_t messages_starved = 0; ///< batches for which there is no room on the disk
-  std::uint64_t started_over = 0;     ///< with a new core
+  std::uint64_t messages_dropped = 0;   ///< while the replica was busy
+  std::uint64_t messages_refused = 0;   ///< batches that do not verify or do not fit
+  std::uint64_t messages_starved = 0;   ///< batches for which there is no room on the disk
+  std::uint64_t started_over = 0;       ///< with a new core
+  std::uint64_t elections_declined = 0; ///< See replica::set_losses().
   // And what was.
   std::uint64_t segments_dropped = 0;
   std::uint64_t bytes_dropped = 0;
@@ -162,7 +163,11 @@ class replica final : private runtime::blocking_job {
   }
   /// The Raft group continues without the lost nodes. `start` is the log's start in `__meta`: a new
   /// leader whose log ends in front of it first begins an empty log there.
-  void set_losses(const group_losses& what, batch_number start = {});
+  ///
+  /// With `required_end` such a replica declines its election instead, so that the owner can treat
+  /// the log as lost. So does one that ends before that record, and a new one that is still empty.
+  void set_losses(const group_losses& what, batch_number start = {},
+                  std::optional<record_number> required_end = {});
   /// What ingestion appended since lead() for that term.
   void submit(moment at, term in_term, storage::sealed_run& run);
   /// That row is synced, or never will be. Ignored if it is not the one of the last persist().
@@ -306,6 +311,7 @@ class replica final : private runtime::blocking_job {
   void apply_policy();
   void begin_appending(const storage::append_start& start);
   void start_over(std::string_view why);
+  [[nodiscard]] bool declines_election();
   [[nodiscard]] bool skips_to_start();
   void stop_leading();
   void send_resignations(std::vector<message>& messages);
@@ -357,6 +363,7 @@ class replica final : private runtime::blocking_job {
   storage::sealed_run run_;
   group_losses losses_;
   batch_number start_at_loss_;
+  std::optional<record_number> required_end_;
   bool may_idle_ = false;
   moment at_;
   std::uint64_t ticked_ns_ = 0;

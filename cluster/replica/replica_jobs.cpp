@@ -143,6 +143,24 @@ void replica::start_over(std::string_view why) {
   retry_at_ns_ = at_.now_ns;
 }
 
+// After a loss all remaining replicas have voted, so none has more than the winner. The winner has
+// appended nothing yet, and no client has heard of it.
+bool replica::declines_election() {
+  if (!required_end_ || !out_.changed || out_.changed->now != role::leader)
+    return false;
+  const auto end = core_->log().terms.end();
+  // An empty replica that the log was made for may be complete.
+  const bool is_unfilled =
+      end == storage::first_batch_number &&
+      std::ranges::none_of(losses_.left, [this](node_id node) { return who_.created.votes(node); });
+  if (!is_unfilled && end >= start_at_loss_ && log_->durable_records() >= *required_end_)
+    return false;
+  ++counts_.elections_declined;
+  start_over("the remaining replicas are empty, or have fewer records than the bucket");
+  retry_at_ns_ += retry_ns;
+  return true;
+}
+
 // The lost replicas may have moved the start beyond the end of all remaining ones. Retention and
 // the sweep would then delete new batches as if they were old. So the winner of the election drops
 // its batches, which are all deleted, before it appends one. Its empty log has the term of this

@@ -25,7 +25,7 @@ bool replica::perform() {
     // Clients must find the successor even if this disk takes minutes to save the new term.
     if (out_.changed)
       stop_leading();
-    if (!do_persist() || skips_to_start())
+    if (!do_persist() || declines_election() || skips_to_start())
       return false;
     take_appender_back();
     at_step_ = step::reopen;

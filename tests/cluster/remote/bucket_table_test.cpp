@@ -65,6 +65,19 @@ TEST_CASE("bucket table: a loss raises the epoch, and an earlier plan cannot low
   CHECK(tables.apply(encode(claimed)).error().code == errc::fenced);
 }
 
+TEST_CASE("bucket table: a declared loss keeps the deletion of a log with recorded uploads") {
+  testing::meta_tables tables;
+  const log_id log{tables.create("a")};
+  const record_number deleted{50};
+  tables.accept(encode(ownership_kept{some_store, 1}));
+  tables.accept(encode(uploaded_end_kept{log, batch_number{5}, record_number{50}}));
+  tables.accept(encode(first_record_kept{log, deleted}));
+  auto row = with_replicas(*tables.places.find(log), {node_id{2}});
+  row.lost = row.leaving;
+  tables.accept(encode(log_placed{row}));
+  CHECK(tables.table.first_record(log) == deleted);
+}
+
 TEST_CASE("reported starts: a replica that is lost after its report does not count") {
   testing::meta_tables tables;
   const log_id log{tables.create("a")};

@@ -567,10 +567,10 @@ TEST_CASE("lost logs: a log without a replica waits for the bucket, and then lea
   CHECK_FALSE(restores(needs_disk));
   here.bucket.objects[owner_key] = owner.mapped();
   CHECK_FALSE(restores(needs_disk, true));
-  CHECK(awaits_restore(files, policy.directory, here.orders));
+  CHECK(cluster::lacks_replica(files, policy.directory, here.orders));
   REQUIRE(restores(needs_disk));
   files.crash();
-  CHECK_FALSE(awaits_restore(files, policy.directory, here.orders));
+  CHECK_FALSE(cluster::lacks_replica(files, policy.directory, here.orders));
 
   replica_identity who{heir, {{heir}, {}}, std::nullopt};
   who.from_bucket = true;
@@ -578,6 +578,15 @@ TEST_CASE("lost logs: a log without a replica waits for the bucket, and then lea
   REQUIRE(opened);
   CHECK((opened->start.fit && opened->start.current == term{1}));
   CHECK((opened->log->first_record().value == 0 && opened->log->durable_records().value == 2));
+}
+
+TEST_CASE("lost logs: the first term rises with the clock, and fits into a leader epoch") {
+  constexpr std::uint64_t in_2027_ns = 1'800'000'000 * s_in_ns;
+  const auto first = first_term_after_loss(in_2027_ns, term{});
+  CHECK(first > term{1'000'000});
+  CHECK(first_term_after_loss(in_2027_ns + 60 * s_in_ns, term{}).value > first.value + 10);
+  CHECK(first_term_after_loss(0, first) > first);
+  CHECK(first_term_after_loss(~std::uint64_t{0}, term{}) < term{1U << 30U});
 }
 
 TEST_CASE("lost logs: a log that this node does not copy waits only if the bucket has records") {

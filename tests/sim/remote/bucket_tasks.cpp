@@ -52,7 +52,7 @@ bool bucket_tasks::may_open(const cluster::log_placement& row) {
   const auto directory = storage::layout::log_directory(data_directory, topic.name, 0);
   const bool was_lost = tables_.table.was_lost(row.log);
   if (was_lost && row.created == std::vector{machine_.id} &&
-      cluster::remote::awaits_restore(machine_.disk, directory, row.log)) {
+      cluster::lacks_replica(machine_.disk, directory, row.log)) {
     restores_ = true;
     const auto done = [this](bool restored) {
       timers_.after(restored ? 0 : s_in_ns, [this] {

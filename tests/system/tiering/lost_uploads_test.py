@@ -11,6 +11,7 @@ from tests.system.lib import harness
 from tests.system.lib.tiered_sites import TIERED, UPLOADED_END_HEAD, TieredSite, TieredTopic, add_objects
 from tests.system.lib.waiting import wait_for
 
+FIRST_RECORD_KEPT = 0x3c
 NO_COPY_ALL = {"LANCE_REMOTE_COPY_ALL": "false"}
 QUICK_ELECTIONS = {"LANCE_CLUSTER_ELECTION_MS": "1000"}  # Each restart of all nodes waits for one.
 
@@ -27,6 +28,19 @@ class Bucket(harness.Test):
         self.addCleanup(site.kill)
         return site
 
+    def wait_entry(self, pattern, what):
+        wait_for(lambda: any(re.search(pattern, state.read_bytes(), re.DOTALL)
+                             for state in self.bucket.glob("state/*/__meta/*")),
+                 what=f"{what} is recorded", retry_on=FileNotFoundError, seconds=HANG_SECONDS)
+
+    def wait_uploaded_end(self, topic, end):
+        self.wait_entry(re.escape(UPLOADED_END_HEAD + struct.pack("<I", topic.log())) + b".{8}" +
+                        re.escape(struct.pack("<Q", end)), "the uploaded end")
+
+    def wait_log_start(self, topic, offset):
+        self.wait_entry(re.escape(struct.pack("<BIQ", FIRST_RECORD_KEPT, topic.log(), offset)),
+                        "the log start offset")
+
 
 class LostUploads(Bucket):
     def setUp(self):
@@ -38,11 +52,7 @@ class LostUploads(Bucket):
         topic = TieredTopic(self.site, name).create(settings, "--replicas", 1)
         self.site.lnc("cluster", "move", f"{name}/0", 3, "--wait")
         add_objects(2, topic)
-        entry = (re.escape(UPLOADED_END_HEAD + struct.pack("<I", topic.log())) + b".{8}" +
-                 re.escape(struct.pack("<Q", 20)))
-        wait_for(lambda: any(re.search(entry, state.read_bytes(), re.DOTALL)
-                             for state in self.bucket.glob("state/*/__meta/*")),
-                 what="the uploaded end is recorded", retry_on=FileNotFoundError, seconds=HANG_SECONDS)
+        self.wait_uploaded_end(topic, 20)
         return topic
 
     def restart(self, remote, wipes=False):
@@ -69,13 +79,21 @@ class LostUploads(Bucket):
         self.restart(self.remote | {"LANCE_REMOTE_URL": f"file://{away}"})
         topic.verify()
 
-    def test_the_operator_continues_without_the_store(self):
-        self.upload("orders", {})
+    def test_skipped_records_do_not_return_with_the_store(self):
+        topic = self.upload("orders", {})
+        objects = set((self.bucket / topic.folder()).iterdir())
         self.restart({}, wipes=True)
         self.wait_event("has no remote.url.*is unavailable")
         self.assertIn("orders/0", self.site.lnc("remote", "skip-unreadable", "--yes").text)
-        self.site.write("orders", [b"new"])
-        self.assertEqual(self.site.values("orders"), [b"new"])
+        self.assertEqual((self.site.start_of("orders"), self.site.end("orders")), (20, 20))
+        self.restart(self.remote)
+        topic.forget(20)
+        topic = topic.at(self.site).verify().write().wait_uploaded().verify()
+        self.site.wait_state_stored()
+        restored = self.new_site()
+        self.assertEqual(restored.restore("--yes").code, 0)
+        topic.at(restored.start()).verify()
+        self.assertTrue(all(each.exists() for each in objects))
 
     def test_a_cluster_that_has_left_its_store_does_not_wait(self):
         self.upload("orders", {})
@@ -88,14 +106,10 @@ class LostUploads(Bucket):
 
     def test_an_empty_partition_begins_at_the_recorded_log_start_offset(self):
         topic = self.upload("orders", {})
-        self.site.lnc("topic", "delete-records", "orders", "--partition", 0, "--before", 15, "--yes")
-        entry = struct.pack("<IQ", topic.log(), 15)
-        wait_for(lambda: any(entry in state.read_bytes() for state in self.bucket.glob("state/*/__meta/*")),
-                 what="the log start offset is recorded", retry_on=FileNotFoundError, seconds=HANG_SECONDS)
+        self.site.lnc("topic", "delete-records", "orders", "--partition", 0, "--before", 20, "--yes")
+        self.wait_log_start(topic, 20)
         self.restart({}, wipes=True)
-        self.wait_event("has no remote.url.*is unavailable")
-        self.site.lnc("remote", "skip-unreadable", "--yes")
-        self.assertEqual(self.site.write("orders", [b"new"]), 15)
+        self.assertEqual(self.site.write("orders", [b"new"]), 20)
         self.assertEqual(self.site.values("orders"), [b"new"])
 
     def test_the_last_object_is_awaited(self):

@@ -5,6 +5,7 @@
 import json
 import time
 
+from tests.kafka import tools
 from tests.kafka.mirror_sites import HANG_SECONDS
 from tests.system.lib import harness, s3_proxy, s3_server
 from tests.system.lib.tiered_sites import TIERED, TieredSite, TieredTopic, add_objects
@@ -132,9 +133,33 @@ class LostPartitions(Sites):
     def test_without_a_bucket_no_group_skips_new_records(self):
         site = self.new_site(3, has_bucket=False).start()
         TieredTopic(site, "orders").create({}, "--replicas", 1).write(30)
-        self.assertIn("Restart the Kafka clients", self.lose(site)["remedy"])
+        self.lose(site)
         self.assertEqual(site.write("orders", [b"new"]), 30)
         self.assertEqual([site.position(each, "orders")[0] for each in ("current", "lagging")], [30, 30])
+
+    def test_running_clients_follow_the_new_leader(self):
+        tools.use_python_clients()
+        import confluent_kafka as kafka
+
+        site = self.new_site(3, has_bucket=False).start()
+        TieredTopic(site, "orders").create({}, "--replicas", 1).write(29)
+        for number in (1, 2, 3):  # Each move raises the leader epoch.
+            site.lnc("cluster", "move", "orders/0", number, "--wait")
+        settings = {"bootstrap.servers": site.servers, "log_level": 0}
+        producer = kafka.Producer(settings)
+        consumer = kafka.Consumer(settings | {"group.id": "any", "enable.auto.commit": False,
+                                              "auto.offset.reset": "error"})
+        self.addCleanup(consumer.close)
+        consumer.assign([kafka.TopicPartition("orders", 0, 29)])
+
+        def pass_record(value):
+            producer.produce("orders", value)
+            self.assertEqual(producer.flush(HANG_SECONDS), 0)
+            self.assertEqual(consumer.poll(HANG_SECONDS).value(), value)
+
+        pass_record(b"before")
+        self.lose(site)
+        pass_record(b"after")
 
     def test_a_missing_object_is_awaited(self):
         site = self.new_site(3).start()

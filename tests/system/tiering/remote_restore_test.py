@@ -261,6 +261,7 @@ class Losses(Clusters):
             lambda: site.lnc("cluster", "move", "moved/0", "3", "--lost", "2,4", code=None).code,
             equals=0, what="the loss is declared", seconds=HANG_SECONDS, every=0.2)
         moved.at(site).write().wait_freed(3).verify()
+        self.assertEqual(site.end("moved"), 40)
 
         cluster.kill()
         outcome = harness.run(cluster[3].binary, "new-cluster", "--data-dir", cluster[3].data_dir, "--yes")
