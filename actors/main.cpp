@@ -244,11 +244,9 @@ int run_new_cluster(const lance::config::config& values,
               << std::strerror(errno) << '\n';
     return exit_failed;
   }
-  if (from_bucket) {
-    ::signal(SIGPIPE, SIG_IGN); // The store may close a connection at any time.
-    return lance::actors::run_bucket_restore(values, options, std::cout, std::cerr);
-  }
-  return lance::actors::run_new_cluster(data_dir, options, std::cout, std::cerr);
+  ::signal(SIGPIPE, SIG_IGN); // The store may close a connection at any time.
+  return from_bucket ? lance::actors::run_bucket_restore(values, options, std::cout, std::cerr)
+                     : lance::actors::run_new_cluster(values, options, std::cout, std::cerr);
 }
 
 int run(const arguments& given, temporary_node* temporary = nullptr) {

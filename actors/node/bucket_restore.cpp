@@ -182,6 +182,24 @@ bool bucket_restore::fill() {
 
 } // namespace
 
+tl::expected<cluster::remote::restore_report, std::string>
+preview_bucket_restore(const config::config& values, const std::string& cluster,
+                       std::ostream& errors) {
+  if (!values.remote.enabled())
+    return tl::unexpected<std::string>{
+        "this command has no remote.url; name the node's configuration with --config"};
+  if (!uuid_of(cluster))
+    return tl::unexpected<std::string>{"the data directory does not name its cluster"};
+  const auto thread = remote::scheduler_thread::open(values.remote);
+  if (!thread)
+    return tl::unexpected{thread.error()};
+  const new_cluster_options options{.cluster = cluster, .skip_unreadable = true};
+  bucket_restore restore{values, options, **thread, errors};
+  if (!restore.look())
+    return tl::unexpected{restore.problem()};
+  return restore.report();
+}
+
 int run_bucket_restore(const config::config& values, const new_cluster_options& options,
                        std::ostream& out, std::ostream& errors) {
   constexpr int failed = 1;

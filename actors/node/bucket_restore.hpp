@@ -9,6 +9,7 @@
 #include <iosfwd>
 
 #include "actors/node/new_cluster.hpp"
+#include "cluster/remote/restore_report.hpp"
 
 namespace lance::actors {
 
@@ -16,5 +17,11 @@ namespace lance::actors {
 /// work (no bucket is configured, or the directory is not empty).
 int run_bucket_restore(const config::config& values, const new_cluster_options& options,
                        std::ostream& out, std::ostream& errors);
+
+/// Returns what a restore of this cluster would find, or why the bucket cannot be read. Progress
+/// goes to `errors`.
+[[nodiscard]] tl::expected<cluster::remote::restore_report, std::string>
+preview_bucket_restore(const config::config& values, const std::string& cluster,
+                       std::ostream& errors);
 
 } // namespace lance::actors

@@ -8,6 +8,7 @@
 
 #include "actors/messages/group_logs.hpp"
 #include "actors/metadata/journal.hpp"
+#include "actors/node/bucket_restore.hpp"
 #include "actors/node/new_cluster_report.hpp"
 #include "actors/node/system_disk.hpp"
 #include "actors/ops/clock_watch.hpp"
@@ -47,6 +48,7 @@ constexpr std::uint64_t small_file_max = 64 * KiB;
 struct reached {
   byte_offset offset;
   record_number record;
+  batch_number batch; ///< End of the node's own replica, if that is replaced.
 
   void add(byte_offset at, record_number number = {}) {
     offset = std::max(offset, at);
@@ -84,6 +86,9 @@ class left_node {
   result<> replay(bool is_corrupted);
   /// Reads everything, changes nothing. On an error `problem()` is a sentence.
   result<new_cluster_report> look();
+  /// Finds the partitions of which the bucket has more than this node, and adds them to the report.
+  void compare_with_bucket(const std::vector<cluster::remote::restored_partition>& uploaded,
+                           new_cluster_report& report);
   /// The decision, and what follows from it. Durable on return.
   result<> begin_own_cluster();
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
@@ -96,8 +101,12 @@ class left_node {
   result<topic_left> look_at(const cluster::topic& row);
   result<std::string> decide();
   result<> rewrite_tables(storage::data_dir& home);
-  result<> fit_to_tables(storage::data_dir& home, const cluster::log_placement& placed,
-                         cluster::remote::encoded_entries& entries);
+  [[nodiscard]] std::optional<storage::log_place> end_of(const cluster::log_placement& placed);
+  [[nodiscard]] record_number uploaded_end_of(const cluster::log_placement& placed) const;
+  void record_uploads(log_id log, cluster::remote::encoded_entries& entries) const;
+  /// Returns whether the replica continues its log.
+  bool fit_to_tables(const cluster::log_placement& placed,
+                     cluster::remote::encoded_entries& entries);
   result<> begin_empty(storage::data_dir& home, const cluster::log_placement& placed);
   result<> remove(std::string_view name);
   template <class T>
@@ -125,6 +134,8 @@ class left_node {
   std::uint64_t tables_ns_ = 0;
   std::uint64_t groups_ = 0;
   std::map<log_id, reached> reached_;
+  std::map<log_id, cluster::remote::log_outcome> uploaded_; // What a restore would find.
+  bool restores_lagging_ = false;
 };
 
 result<> left_node::read_identity() {
@@ -274,6 +285,56 @@ result<new_cluster_report> left_node::look() {
   return report;
 }
 
+// Returns nothing for a damaged replica, which the node reports when it opens the log.
+std::optional<storage::log_place> left_node::end_of(const cluster::log_placement& placed) {
+  const auto* topic = tables_.topics.find(placed.topic);
+  if (topic == nullptr)
+    return std::nullopt;
+  const auto directory = layout::log_directory(path_, topic->name, placed.partition);
+  const auto noted = storage::read_log_start(door_, directory, placed.log);
+  const auto stored = storage::look_at_log(door_, directory, placed.log);
+  if (!noted || !stored)
+    return std::nullopt;
+  const auto start = noted->value_or(storage::log_start{});
+  return storage::log_place{std::max({batch_number{stored->first.value + stored->batches},
+                                      start.next_number, storage::first_batch_number}),
+                            {},
+                            std::max(stored->end_record, start.next_record)};
+}
+
+record_number left_node::uploaded_end_of(const cluster::log_placement& placed) const {
+  const auto found = uploaded_.find(placed.log);
+  return std::max(tables_.bucket.uploaded_end(placed.log, placed.start),
+                  found != uploaded_.end() ? found->second.end.record : record_number{});
+}
+
+void left_node::compare_with_bucket(
+    const std::vector<cluster::remote::restored_partition>& uploaded, new_cluster_report& report) {
+  const auto next = cluster::remote::next_ids_of(tables_.topics, tables_.places);
+  for (const auto& each : uploaded) {
+    if (!each.found.has_objects())
+      continue;
+    uploaded_[each.log] = each.found;
+    if (!next.has_passed(each.log))
+      report.unknown_partitions.push_back(each.topic + '/' + std::to_string(each.partition));
+  }
+  // A replica is given up only for a bucket that still exists. Before format level 6 nothing would
+  // make its log wait for that bucket.
+  report.restores_lagging = restores_lagging_ =
+      report.bucket_error.empty() && identity_.formats >= runtime::recovery_level;
+  for (const auto& [log, placed] : tables_.places.logs()) {
+    const auto uploaded_end = uploaded_end_of(placed);
+    if (uploaded_end == record_number{} || !placed.open_on(identity_.id))
+      continue;
+    if (const auto end = end_of(placed); end && end->record < uploaded_end)
+      report.lagging.push_back(
+          {tables_.topics.find(placed.topic)->name + '/' + std::to_string(placed.partition),
+           end->record, uploaded_end});
+  }
+  if (!report.restores_lagging)
+    uploaded_.clear();
+}
+
 // -- what is done ----------------------------------------------------------------------------
 
 // Others refuse the old uuid, and this node refuses theirs: nothing of the old cluster mixes in.
@@ -337,11 +398,11 @@ result<> left_node::begin_empty(storage::data_dir& home, const cluster::log_plac
     return fails(moved, directory + " cannot be moved to the quarantine");
   const auto& at = reached_[placed.log];
   if (at.offset == byte_offset{} && at.record == record_number{} &&
-      placed.start == storage::first_batch_number)
+      std::max(placed.start, at.batch) == storage::first_batch_number)
     return {}; // it begins where every log does
   storage::log_start start;
   start.log = placed.log;
-  start.next_number = std::max(placed.start, batch_number{2});
+  start.next_number = std::max({placed.start, at.batch, batch_number{2}});
   start.next_offset = at.offset;
   start.next_record = at.record;
   auto done = storage::make_log_directory(door_, directory);
@@ -351,38 +412,53 @@ result<> left_node::begin_empty(storage::data_dir& home, const cluster::log_plac
 }
 
 // The node may know of deletions that its replica has not reached. New batches below the start
-// would be deleted as if they were old, so a replica that ends there counts as missing.
-result<> left_node::fit_to_tables(storage::data_dir& home, const cluster::log_placement& placed,
-                                  cluster::remote::encoded_entries& entries) {
+// would be deleted as if they were old, so a replica that ends there counts as missing. So does one
+// that ends before the uploaded records, whose offsets it would reuse.
+bool left_node::fit_to_tables(const cluster::log_placement& placed,
+                              cluster::remote::encoded_entries& entries) {
+  using cluster::remote::bucket_entry;
   const auto* topic = tables_.topics.find(placed.topic);
   const auto first_kept = tables_.bucket.first_record(placed.log);
-  if (topic == nullptr ||
-      (placed.start == storage::first_batch_number && first_kept == record_number{}))
-    return {};
-  const auto directory = home.log_directory(topic->name, placed.partition);
-  const auto is_whole = storage::restore_deferred_offline(door_, directory);
-  const auto noted = storage::read_log_start(door_, directory, placed.log);
-  const auto stored = storage::look_at_log(door_, directory, placed.log);
-  if (!is_whole.value_or(false) || !noted || !stored)
-    return {}; // The node reports the damage when it opens the log.
-  const auto start = noted->value_or(storage::log_start{});
-  const auto end = std::max({batch_number{stored->first.value + stored->batches}, start.next_number,
-                             storage::first_batch_number});
-  const auto end_record = std::max(stored->end_record, start.next_record);
-  if (end >= placed.start) {
-    if (end_record < first_kept) // A restore must not hide the new records with these numbers.
-      entries.push_back(encode(
-          cluster::remote::bucket_entry{cluster::remote::first_record_kept{placed.log, {}}}));
-    return {};
+  const auto uploaded_end = uploaded_end_of(placed);
+  if (topic == nullptr || (placed.start == storage::first_batch_number &&
+                           std::max(first_kept, uploaded_end) == record_number{}))
+    return true;
+  const auto is_whole = storage::restore_deferred_offline(
+      door_, layout::log_directory(path_, topic->name, placed.partition));
+  const auto end = end_of(placed);
+  if (!is_whole.value_or(false) || !end)
+    return true;
+  const bool lags = end->record < uploaded_end;
+  // New records must not get deleted offsets, which a restore hides.
+  if (!(lags && restores_lagging_) && end->number >= placed.start && end->record >= first_kept) {
+    if (lags)
+      entries.push_back(encode(bucket_entry{cluster::remote::uploaded_end_kept{placed.log}}));
+    return true;
   }
-  reached_[placed.log].add({}, std::max(end_record, first_kept));
+  auto& at = reached_[placed.log];
+  at.add({}, std::max(end->record, first_kept));
+  at.batch = end->number;
   if (tables_.bucket.has_bucket())
-    entries.push_back(
-        encode(cluster::remote::bucket_entry{cluster::remote::remote_log_lost{placed.log}}));
-  if (tables_.bucket.has_bucket() && identity_.formats >= runtime::recovery_level)
-    entries.push_back(
-        encode(cluster::remote::bucket_entry{cluster::remote::log_loss_kept{placed.log}}));
-  return begin_empty(home, placed);
+    entries.push_back(encode(identity_.formats >= runtime::recovery_level
+                                 ? bucket_entry{cluster::remote::log_loss_kept{placed.log}}
+                                 : bucket_entry{cluster::remote::remote_log_lost{placed.log}}));
+  return false;
+}
+
+// The tables of a node that lagged lack the later uploads and deletions. A gap before the first
+// object is no deletion, and makes the log wait for the operator.
+void left_node::record_uploads(log_id log, cluster::remote::encoded_entries& entries) const {
+  const auto known = uploaded_.find(log);
+  if (known == uploaded_.end())
+    return;
+  const auto& found = known->second;
+  std::ranges::move(cluster::remote::plan_reported_upload(
+                        tables_.bucket, tables_.places, {log, found.end.number, found.end.record}),
+                    std::back_inserter(entries));
+  if (found.gaps.empty() || found.gaps.front().first)
+    std::ranges::move(cluster::remote::plan_reported_start(tables_.bucket, tables_.places, log,
+                                                           found.begin.number, found.begin.record),
+                      std::back_inserter(entries));
 }
 
 result<> left_node::rewrite_tables(storage::data_dir& home) {
@@ -395,10 +471,19 @@ result<> left_node::rewrite_tables(storage::data_dir& home) {
   if (bucket.has_bucket() && notes_ && identity_.formats >= runtime::recovery_level)
     entries.push_back(
         encode(cluster::remote::bucket_entry{cluster::remote::cluster_continued{notes_->cluster}}));
+  std::vector<const cluster::log_placement*> emptied;
   for (const auto& [log, placed] : tables_.places.logs())
-    if (const auto done = placed.open_on(identity_.id) ? fit_to_tables(home, placed, entries)
-                                                       : begin_empty(home, placed);
+    if (!placed.open_on(identity_.id) || !fit_to_tables(placed, entries)) {
+      record_uploads(log, entries);
+      emptied.push_back(&placed);
+    }
+  // The marks precede the removals, after which a repeated command could not tell what was lost.
+  if (const auto marks = std::exchange(entries, {}); !marks.empty())
+    if (const auto done = append_to_journal(door_, home, runtime::real_clock{}, marks, problem_);
         !done)
+      return done;
+  for (const auto* placed : emptied)
+    if (const auto done = begin_empty(home, *placed); !done)
       return done;
   for (const auto& each : cluster::plan_reading_only(tables_.mirrors))
     entries.push_back(cluster::encode(each));
@@ -447,8 +532,9 @@ result<bool> report_wals(storage::disk& door, const std::string& data_dir, bool 
 
 } // namespace
 
-int run_new_cluster(const std::string& data_dir, const new_cluster_options& options,
+int run_new_cluster(const config::config& values, const new_cluster_options& options,
                     std::ostream& out, std::ostream& errors) {
+  const auto& data_dir = values.node.data_dir;
   const auto give_up = [&](const std::string& why, int code) {
     errors << "lance: new-cluster: " << why << '\n';
     return code;
@@ -477,6 +563,12 @@ int run_new_cluster(const std::string& data_dir, const new_cluster_options& opti
     if (options.yes && !node.replay(*is_corrupted))
       return give_up(node.problem(), exit_failed);
     report = node.look();
+    if (*report && (*report)->has_bucket) {
+      const auto bucket = preview_bucket_restore(values, (*report)->cluster, errors);
+      (*report)->bucket_error = bucket ? "" : bucket.error();
+      node.compare_with_bucket(bucket.value_or(cluster::remote::restore_report{}).partitions,
+                               **report);
+    }
   }
   if (!*report)
     return give_up(node.problem(), exit_failed);

@@ -30,7 +30,7 @@ struct new_cluster_options {
 
 /// Exit code: 0, also of a report alone; 1 after a failure; 2 where it cannot work (a node that
 /// runs, no data directory).
-int run_new_cluster(const std::string& data_dir, const new_cluster_options& options,
+int run_new_cluster(const config::config& values, const new_cluster_options& options,
                     std::ostream& out, std::ostream& errors);
 
 } // namespace lance::actors

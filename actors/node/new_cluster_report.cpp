@@ -85,6 +85,39 @@ std::string missing_text(const new_cluster_report& report) {
          time_text(report.tables_ns) + "\n";
 }
 
+std::string bucket_comparison_text(const new_cluster_report& report) {
+  const auto list = [](const auto& rows, auto line_of) {
+    std::string lines;
+    for (std::size_t at = 0; at < std::min(rows.size(), topics_named); ++at)
+      lines += "  " + line_of(rows[at]) + "\n";
+    if (rows.size() > topics_named)
+      lines += "  and " + std::to_string(rows.size() - topics_named) + " more: --json names all\n";
+    return lines;
+  };
+  std::string text;
+  if (!report.bucket_error.empty())
+    text += "\nWARNING: the bucket was not read: " + report.bucket_error +
+            "\n  If it has later records than this node, the new cluster loses them.\n";
+  if (!report.lagging.empty())
+    text += "\nThe bucket has later records of these partitions:\n" +
+            list(report.lagging,
+                 [](const lagging_partition& one) {
+                   return one.name + ": end offset " + std::to_string(one.uploaded_end.value) +
+                          ", and " + std::to_string(one.local_end.value) + " on this node";
+                 }) +
+            (report.restores_lagging
+                 ? "  Their replicas move to quarantine/, and the node restores them from the "
+                   "bucket when it starts.\n"
+                 : "  WARNING: the new cluster loses them. --from-bucket on an empty directory "
+                   "keeps them.\n");
+  if (!report.unknown_partitions.empty())
+    text += "\nWARNING: this node does not know these partitions, which have records in the "
+            "bucket:\n" +
+            list(report.unknown_partitions, [](const std::string& name) { return name; }) +
+            "  Only --from-bucket on an empty directory restores them.\n";
+  return text;
+}
+
 constexpr const char* adopt_command = "lnc remote adopt";
 
 std::string name_of_restored(const cluster::remote::restored_partition& one) {
@@ -325,7 +358,7 @@ std::string text_of(const new_cluster_report& report) {
               counted(report.tees, "tee") + "\n";
   if (!report.topics.empty())
     text += table(report.topics);
-  text += "\nWhat may be missing:\n" + missing_text(report);
+  text += "\nWhat may be missing:\n" + missing_text(report) + bucket_comparison_text(report);
   if (report.mirrors > 0)
     text += "\nMirrors (" + counted(report.mirrors, "link") +
             ") only read their sources in the new cluster: forwarding, cut-overs and returns\n"
@@ -358,6 +391,12 @@ std::string json_of(const new_cluster_report& report) {
   auto others = nlohmann::json::array();
   for (const auto node : report.others)
     others.push_back(node.value);
+  auto lagging = nlohmann::json::array();
+  for (const auto& each : report.lagging)
+    lagging.push_back({{"partition", each.name},
+                       {"local_end", each.local_end.value},
+                       {"uploaded_end", each.uploaded_end.value},
+                       {"restored", report.restores_lagging}});
   const nlohmann::json object{{"data_dir", report.data_dir},
                               {"node", report.node.value},
                               {"cluster", report.cluster},
@@ -370,7 +409,10 @@ std::string json_of(const new_cluster_report& report) {
                               {"tables_ms", report.tables_ns / ms_in_ns},
                               {"mirrors", report.mirrors},
                               {"done", report.done},
-                              {"has_bucket", report.has_bucket}};
+                              {"has_bucket", report.has_bucket},
+                              {"lagging_partitions", std::move(lagging)},
+                              {"unknown_partitions", report.unknown_partitions},
+                              {"bucket_error", report.bucket_error}};
   return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 

@@ -26,6 +26,13 @@ struct topic_left {
   bool may_lack_newest = false;
 };
 
+/// The bucket has later records of this partition than the node's replica.
+struct lagging_partition {
+  std::string name;
+  record_number local_end;
+  record_number uploaded_end;
+};
+
 struct new_cluster_report {
   std::string data_dir;
   node_id node;
@@ -40,6 +47,10 @@ struct new_cluster_report {
   bool has_bucket = false;     ///< The new cluster only reads it, until an adoption.
   std::uint64_t tables_ns = 0; ///< when the newest change of topics, tokens and rules came here
   bool done = false;           ///< the node has its own cluster now; else nothing was changed
+  std::vector<lagging_partition> lagging;
+  bool restores_lagging = false; ///< Whether those are restored, which needs format level 6.
+  std::vector<std::string> unknown_partitions; ///< Only the bucket knows these, and has records.
+  std::string bucket_error;                    ///< Why the bucket was not compared with the node.
 };
 
 [[nodiscard]] std::string text_of(const new_cluster_report& report);

@@ -13,6 +13,7 @@ namespace lance::cluster::remote {
 struct restored_partition {
   std::string topic{};
   std::uint32_t partition = 0;
+  log_id log{};
   log_outcome found{};
   std::uint64_t moved_offsets = 0; ///< Committed offsets that were reset to the log end.
 };

@@ -177,7 +177,7 @@ partitions_in_restore restored_meta::partitions(bool copies_all) const {
       const bool is_copied = copies_all || wire::is_tiered(row.policy.settings);
       // Each topic gets its objects, whatever its settings are now: they may be the only copy.
       made[{row.id, partition}] = {
-          std::move(wanted), {row.name, partition}, is_copied, has_ended_tiering(row)};
+          std::move(wanted), {row.name, partition, log}, is_copied, has_ended_tiering(row)};
     }
   };
   add(topics_.default_topic());

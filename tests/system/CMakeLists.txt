@@ -205,6 +205,7 @@ lance_system_test("tiered storage, faults of the store" SCRIPT tiering/remote_fa
 lance_system_test("tiered storage, restore and adoption" SCRIPT tiering/remote_restore_test.py)
 lance_system_test("tiered storage, rewinds and lost partitions" SCRIPT tiering/remote_recovery_test.py)
 lance_system_test("tiered storage, uploads of lost partitions" SCRIPT tiering/lost_uploads_test.py)
+lance_system_test("tiered storage, survivors that lag" SCRIPT tiering/lagging_survivor_test.py)
 lance_system_test("tiered storage, copy lag and a low disk" SCRIPT tiering/remote_lag_test.py)
 lance_system_test("tiered storage, changed settings" SCRIPT tiering/remote_settings_test.py
   ARGS LowFollower Compaction)
