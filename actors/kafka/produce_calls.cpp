@@ -125,8 +125,10 @@ bool produce_calls::encode_answer(call& of, std::size_t entries) {
   const auto before = done.frame.capacity();
   wire::kafka::writer io{done.frame, of.version, of.version >= produce_response::api.flexible};
   if (done.frame.empty()) {
-    done.frame.reserve(128); // for the usual answer of one partition
-    io(std::uint32_t{0});    // the length, once it is known
+    constexpr std::size_t head_bytes = 92; // The head includes the name of one topic.
+    constexpr std::size_t stored_entry_bytes = 36;
+    done.frame.reserve(head_bytes + stored_entry_bytes * std::min(of.partitions.size(), entries));
+    io(std::uint32_t{0}); // the length, once it is known
     io(of.correlation);
     io.end();
     io.begin_list(of.topics.size());
