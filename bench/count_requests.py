@@ -18,6 +18,7 @@ BATCH_RECORDS = 16  # 16 KiB
 FRAMES = 32  # of one record each, that arrive together
 PARTITIONS = 1_000  # of the topic that gets spread batches
 SPREAD_BATCHES = 100  # of one record each, in one request
+SPREAD = f"Kafka produce, {SPREAD_BATCHES} of {PARTITIONS} partitions"
 PARTITION_REPLY = struct.Struct(">ihqqq")  # partition, error, offset, time, start of the log
 FETCH_SLACK = KIB  # Kafka's record batches are longer than their records
 REPLY_SECONDS = 60
@@ -50,8 +51,7 @@ def requests(broker: Broker) -> Iterator[tuple[str, Ask]]:
     # This kind comes last, so that the upkeep of its partitions adds to no other count.
     broker.lnc("--timeout", "600s", "topic", "create", "spread", "--partitions", str(PARTITIONS))
     with Kafka(place) as connection_of_kafka:
-        yield (f"Kafka produce, {SPREAD_BATCHES} of {PARTITIONS} partitions",
-               connection_of_kafka.produce_spread("spread"))
+        yield SPREAD, connection_of_kafka.produce_spread("spread")
 
 
 def values(records: int) -> list[bytes]:

@@ -23,11 +23,14 @@ from collections.abc import Callable, Sequence
 import counters
 from bounds import Bounds, Figures, least, table, worse
 from broker import Broker
-from count_requests import Ask, requests
+from count_requests import SPREAD, Ask, requests
 
 BOUNDS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "bounds.txt")
 REQUESTS = 50  # in one count
 COUNTS = 5
+# New partitions all enlarge their indexes and files at the same moments, which disturbs most of the
+# first six counts.
+SPREAD_COUNTS = 12
 SKIPPED = 77
 MEMORY = "/dev/shm"
 MEMORY_BYTES = 1024 << 20  # for the files of a broker
@@ -38,13 +41,13 @@ LIBRARY = re.compile(r"/libcaf_core\.so\.([0-9.]+)$", re.MULTILINE)
 
 
 def counted(ask: Ask, count: Callable[[counters.Work], tuple[int, ...]],
-            choose: Callable[[Sequence[int]], float]) -> list[float]:
+            choose: Callable[[Sequence[int]], float], times: int = COUNTS) -> list[float]:
     """What `count` gives for one request: of each number, the one chosen from several counts."""
     def work() -> None:
         for _ in range(REQUESTS):
             ask()
     work()  # what is done once, or grows at first
-    counts = [count(work) for _ in range(COUNTS)]
+    counts = [count(work) for _ in range(times)]
     return [choose(each) / REQUESTS for each in zip(*counts, strict=True)]
 
 
@@ -63,7 +66,8 @@ def count_instructions(bindir: str, directory: str, cpu: list[str]) -> tuple[str
     figures: Figures = {}
     for name, ask in requests(broker):
         # The least: a lane that shares its CPU looks around more often, never less.
-        instructions, allocations = counted(ask, lambda work: tool.count(broker, work), min)
+        instructions, allocations = counted(ask, lambda work: tool.count(broker, work), min,
+                                            SPREAD_COUNTS if name == SPREAD else COUNTS)
         # Upkeep allocates by time, less than once in two requests.
         figures[name] = {"instructions": round(instructions), "allocations": round(allocations)}
     built = build_of(bindir, broker)
