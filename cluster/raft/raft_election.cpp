@@ -11,6 +11,18 @@ namespace lance::cluster {
 using runtime::plant;
 using runtime::planted;
 
+namespace {
+
+// A lost majority may have had terms that no remaining replica knows. Kafka's clients ignore a
+// leader with a lower epoch, and detect the truncation of the log only by a higher one.
+term next_term(term current, const term_position& last, bool has_lost_majority) {
+  constexpr std::uint64_t unknown_terms_max = 4096;
+  return term{
+      std::max(current.value + 1, has_lost_majority ? last.in_term.value + unknown_terms_max : 0)};
+}
+
+} // namespace
+
 // The member gives its leader up. A campaign that cannot be won does not begin, because it would
 // take the turn of one that can.
 void raft::begin_campaign(raft_output& out) {
@@ -69,7 +81,7 @@ void raft::campaign(bool pre, bool forced, raft_output& out) {
   // No other node has a batch of an unshared log that a crash could take from this one: the same
   // term goes on.
   if (!pre && !(unshared_ && alone()))
-    enter_term(term{term_.value + 1}, self_, out);
+    enter_term(next_term(term_, log_.terms.last(), !heirs().empty()), self_, out);
   if (!is_known)
     tell_role(out);
   const auto asked = pre ? term{term_.value + 1} : term_;
