@@ -318,10 +318,18 @@ void metadata_actor::admin_part::move(const reply_address& to,
     return actor_.refuse(to, errc::invalid_request,
                          "the topic has a replication factor of " + std::to_string(copies) +
                              ": name as many nodes");
-  change(to, places.plan_places(placed->log, asked.replicas, asked.lost),
-         asked.lost.empty()
+  // If no replica remains, a new one declines its election, and the log is restored on its node.
+  const bool may_lose_all = places.formats() >= runtime::recovery_level;
+  auto planned = places.plan_places(placed->log, asked.replicas,
+                                    may_lose_all ? std::vector<node_id>{} : asked.lost);
+  if (planned && may_lose_all)
+    std::ranges::copy_if(
+        asked.lost, std::back_inserter(std::get<cluster::log_placed>(*planned).row.lost), is_open);
+  change(to, std::move(planned),
+         asked.lost.empty() || may_lose_all
              ? "one of these nodes is not in the cluster"
-             : "one of these nodes is not in the cluster, or no replica would remain",
+             : "one of these nodes is not in the cluster, or no replica would remain, which needs "
+               "lnc cluster upgrade --finish",
          [this, log = placed->log] {
            return wire::encode(health_.row_of(*actor_.contents_.places.find(log)));
          });

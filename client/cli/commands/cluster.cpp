@@ -18,6 +18,7 @@
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/waiting.hpp"
 #include "client/cli/servers/cluster_look.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
 
@@ -249,6 +250,12 @@ void tell_of_missing_majority(context& shared, admin& server, node_id drained) {
       }))
     return;
   const auto number = std::to_string(drained.value);
+  // Before format level 6 the partition would begin there without its uploaded records.
+  const auto status = server.cluster_status();
+  const auto heir = std::ranges::find_if(cluster->nodes, [&](const auto& each) {
+    return each.connected && each.state == wire::node_state::active && status &&
+           status->formats >= runtime::recovery_level;
+  });
   std::string text;
   std::size_t count = 0;
   for (const auto& log : cluster->logs) {
@@ -259,9 +266,11 @@ void tell_of_missing_majority(context& shared, admin& server, node_id drained) {
     for (const auto node : log.voters)
       if (node != drained)
         left += (left.empty() ? "" : ",") + std::to_string(node.value);
-    text += "\n  " + name +
-            (left.empty() ? ": its only replica is there"
-                          : ": " + runtime::lnc_recovering_move(name, left, number));
+    text += "\n  " + name + (left.empty() ? " (its only replica is there)" : "");
+    if (left.empty() && heir != cluster->nodes.end())
+      left = std::to_string(heir->id.value);
+    if (!left.empty())
+      text += ": " + runtime::lnc_recovering_move(name, left, number);
   }
   if (count > named_max)
     text += "\n  and " + std::to_string(count - named_max) + " more";
