@@ -406,11 +406,10 @@ int main(int count, char** values) {
       ->add_option("--cluster", new_cluster.cluster,
                    "restore the cluster with this uuid; default: the owner of the prefix")
       ->needs(from_bucket);
-  beginning
-      ->add_flag("--skip-unreadable", new_cluster.skip_unreadable,
-                 "restore without objects that the store refuses, such as archived ones, and "
-                 "without missing last objects")
-      ->needs(from_bucket);
+  beginning->add_flag("--skip-unreadable", new_cluster.skip_unreadable,
+                      "restore without objects that the store refuses, such as archived ones, and "
+                      "without missing last objects; without --from-bucket: continue although the "
+                      "bucket cannot be read");
   beginning
       ->add_option("--rewind", new_cluster.rewind,
                    "let this consumer group repeat the input whose results may be lost")

@@ -35,9 +35,7 @@ class bucket_restore {
   [[nodiscard]] bool fill();
 
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
-  [[nodiscard]] const cluster::remote::restore_report& report() const noexcept {
-    return found_.report;
-  }
+  [[nodiscard]] const cluster::remote::restored_cluster& found() const noexcept { return found_; }
 
  private:
   bool run_task(bool writes);
@@ -182,7 +180,7 @@ bool bucket_restore::fill() {
 
 } // namespace
 
-tl::expected<cluster::remote::restore_report, std::string>
+tl::expected<cluster::remote::restored_cluster, std::string>
 preview_bucket_restore(const config::config& values, const std::string& cluster,
                        std::ostream& errors) {
   if (!values.remote.enabled())
@@ -197,7 +195,7 @@ preview_bucket_restore(const config::config& values, const std::string& cluster,
   bucket_restore restore{values, options, **thread, errors};
   if (!restore.look())
     return tl::unexpected{restore.problem()};
-  return restore.report();
+  return restore.found();
 }
 
 int run_bucket_restore(const config::config& values, const new_cluster_options& options,
@@ -222,10 +220,12 @@ int run_bucket_restore(const config::config& values, const new_cluster_options& 
     return give_up(restore.problem(), cannot_work);
   if (!(options.yes ? restore.fill() : restore.look()))
     return give_up(restore.problem(), failed);
-  const bucket_restore_report report{
-      restore.report(),  values.node.data_dir,
-      values.remote.url, node_id{static_cast<std::uint16_t>(values.node.id)},
-      options.yes,       values.network.advertised};
+  const bucket_restore_report report{restore.found().report,
+                                     values.node.data_dir,
+                                     values.remote.url,
+                                     node_id{static_cast<std::uint16_t>(values.node.id)},
+                                     options.yes,
+                                     values.network.advertised};
   out << (options.json ? json_of(report) : text_of(report)) << std::flush;
   if (options.json && !report.advertised.empty()) // The text report has this warning too.
     errors << "lance: new-cluster: warning: this configuration sends all clients to "

@@ -9,7 +9,7 @@
 #include <iosfwd>
 
 #include "actors/node/new_cluster.hpp"
-#include "cluster/remote/restore_report.hpp"
+#include "cluster/remote/restore_cluster.hpp"
 
 namespace lance::actors {
 
@@ -20,7 +20,7 @@ int run_bucket_restore(const config::config& values, const new_cluster_options& 
 
 /// Returns what a restore of this cluster would find, or why the bucket cannot be read. Progress
 /// goes to `errors`.
-[[nodiscard]] tl::expected<cluster::remote::restore_report, std::string>
+[[nodiscard]] tl::expected<cluster::remote::restored_cluster, std::string>
 preview_bucket_restore(const config::config& values, const std::string& cluster,
                        std::ostream& errors);
 

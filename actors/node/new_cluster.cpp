@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <ostream>
+#include <set>
 
 #include "actors/messages/group_logs.hpp"
 #include "actors/metadata/journal.hpp"
@@ -77,6 +78,11 @@ void add_remote_records(storage::disk& files, const std::string& directory, log_
   to.newest_ns = std::max(to.newest_ns, last.last_ns);
 }
 
+journal_contents empty_tables() {
+  return {cluster::metadata{{}, {.replicas_max = cluster::members_max}},
+          cluster::consumer_offsets{}};
+}
+
 class left_node {
  public:
   left_node(storage::disk& door, std::string path) : door_(door), path_(std::move(path)) {}
@@ -87,7 +93,7 @@ class left_node {
   /// Reads everything, changes nothing. On an error `problem()` is a sentence.
   result<new_cluster_report> look();
   /// Finds the partitions of which the bucket has more than this node, and adds them to the report.
-  void compare_with_bucket(const std::vector<cluster::remote::restored_partition>& uploaded,
+  void compare_with_bucket(const cluster::remote::restored_cluster& bucket,
                            new_cluster_report& report);
   /// The decision, and what follows from it. Durable on return.
   result<> begin_own_cluster();
@@ -103,7 +109,7 @@ class left_node {
   result<> rewrite_tables(storage::data_dir& home);
   [[nodiscard]] std::optional<storage::log_place> end_of(const cluster::log_placement& placed);
   [[nodiscard]] record_number uploaded_end_of(const cluster::log_placement& placed) const;
-  void record_uploads(log_id log, cluster::remote::encoded_entries& entries) const;
+  void follow_newer_tables(const cluster::remote::encoded_entries& meta);
   /// Returns whether the replica continues its log.
   bool fit_to_tables(const cluster::log_placement& placed,
                      cluster::remote::encoded_entries& entries);
@@ -129,12 +135,14 @@ class left_node {
   std::string problem_;
   storage::node_identity identity_;
   std::optional<cluster::cluster_notes> notes_;
-  journal_contents tables_{cluster::metadata{{}, {.replicas_max = cluster::members_max}},
-                           cluster::consumer_offsets{}};
+  journal_contents tables_ = empty_tables();
   std::uint64_t tables_ns_ = 0;
   std::uint64_t groups_ = 0;
   std::map<log_id, reached> reached_;
-  std::map<log_id, cluster::remote::log_outcome> uploaded_; // What a restore would find.
+  std::map<log_id, storage::log_place> uploaded_; // Where the logs end in the bucket.
+  cluster::remote::encoded_entries
+      missed_; // `tables_` has these entries, and the journal lacks them.
+  std::set<log_id> missed_deletions_;
   bool restores_lagging_ = false;
 };
 
@@ -305,16 +313,42 @@ std::optional<storage::log_place> left_node::end_of(const cluster::log_placement
 record_number left_node::uploaded_end_of(const cluster::log_placement& placed) const {
   const auto found = uploaded_.find(placed.log);
   return std::max(tables_.bucket.uploaded_end(placed.log, placed.start),
-                  found != uploaded_.end() ? found->second.end.record : record_number{});
+                  found != uploaded_.end() ? found->second.record : record_number{});
 }
 
-void left_node::compare_with_bucket(
-    const std::vector<cluster::remote::restored_partition>& uploaded, new_cluster_report& report) {
+// An outdated retention would delete records that the cluster has kept, and an outdated log start
+// would send readers to objects that it has deleted.
+void left_node::follow_newer_tables(const cluster::remote::encoded_entries& meta) {
+  auto newer = empty_tables();
+  for (const auto& entry : meta)
+    (void)apply_entry(newer, entry); // The restore has validated the entries.
+  for (auto [id, row] : tables_.topics.topics())
+    if (const auto* current = newer.topics.find(id);
+        current != nullptr && (current->policy.limits != row.policy.limits ||
+                               current->policy.settings != row.policy.settings)) {
+      row.policy.limits = current->policy.limits;
+      row.policy.settings = current->policy.settings;
+      missed_.push_back(encode(cluster::metadata_entry{cluster::topic_kept{row}}));
+    }
+  for (const auto& [log, placed] : tables_.places.logs()) {
+    if (newer.bucket.first_record(log) > tables_.bucket.first_record(log))
+      missed_deletions_.insert(log);
+    std::ranges::move(cluster::remote::plan_reported_start(tables_.bucket, tables_.places, log,
+                                                           newer.places.start_of(log),
+                                                           newer.bucket.first_record(log)),
+                      std::back_inserter(missed_));
+  }
+  for (const auto& entry : missed_)
+    (void)apply_entry(tables_, entry);
+}
+
+void left_node::compare_with_bucket(const cluster::remote::restored_cluster& bucket,
+                                    new_cluster_report& report) {
   const auto next = cluster::remote::next_ids_of(tables_.topics, tables_.places);
-  for (const auto& each : uploaded) {
+  for (const auto& each : bucket.report.partitions) {
     if (!each.found.has_objects())
       continue;
-    uploaded_[each.log] = each.found;
+    uploaded_[each.log] = each.found.end;
     if (!next.has_passed(each.log))
       report.unknown_partitions.push_back(each.topic + '/' + std::to_string(each.partition));
   }
@@ -322,6 +356,8 @@ void left_node::compare_with_bucket(
   // make its log wait for that bucket.
   report.restores_lagging = restores_lagging_ =
       report.bucket_error.empty() && identity_.formats >= runtime::recovery_level;
+  if (restores_lagging_ && bucket.report.tables_ms > tables_ns_ / ms_in_ns)
+    follow_newer_tables(bucket.meta);
   for (const auto& [log, placed] : tables_.places.logs()) {
     const auto uploaded_end = uploaded_end_of(placed);
     if (uploaded_end == record_number{} || !placed.open_on(identity_.id))
@@ -429,8 +465,12 @@ bool left_node::fit_to_tables(const cluster::log_placement& placed,
   if (!is_whole.value_or(false) || !end)
     return true;
   const bool lags = end->record < uploaded_end;
+  // A restore applies a DeleteRecords that the replica has missed, if that costs no other record.
+  const bool is_replaced =
+      (lags && restores_lagging_) ||
+      (missed_deletions_.contains(placed.log) && end->record <= std::max(first_kept, uploaded_end));
   // New records must not get deleted offsets, which a restore hides.
-  if (!(lags && restores_lagging_) && end->number >= placed.start && end->record >= first_kept) {
+  if (!is_replaced && end->number >= placed.start && end->record >= first_kept) {
     if (lags)
       entries.push_back(encode(bucket_entry{cluster::remote::uploaded_end_kept{placed.log}}));
     return true;
@@ -445,24 +485,8 @@ bool left_node::fit_to_tables(const cluster::log_placement& placed,
   return false;
 }
 
-// The tables of a node that lagged lack the later uploads and deletions. A gap before the first
-// object is no deletion, and makes the log wait for the operator.
-void left_node::record_uploads(log_id log, cluster::remote::encoded_entries& entries) const {
-  const auto known = uploaded_.find(log);
-  if (known == uploaded_.end())
-    return;
-  const auto& found = known->second;
-  std::ranges::move(cluster::remote::plan_reported_upload(
-                        tables_.bucket, tables_.places, {log, found.end.number, found.end.record}),
-                    std::back_inserter(entries));
-  if (found.gaps.empty() || found.gaps.front().first)
-    std::ranges::move(cluster::remote::plan_reported_start(tables_.bucket, tables_.places, log,
-                                                           found.begin.number, found.begin.record),
-                      std::back_inserter(entries));
-}
-
 result<> left_node::rewrite_tables(storage::data_dir& home) {
-  std::vector<std::vector<std::byte>> entries;
+  auto entries = missed_;
   const auto& bucket = tables_.bucket;
   if (bucket.has_bucket()) // The previous cluster may still run, and use it.
     entries.push_back(encode(cluster::remote::bucket_entry{
@@ -474,7 +498,9 @@ result<> left_node::rewrite_tables(storage::data_dir& home) {
   std::vector<const cluster::log_placement*> emptied;
   for (const auto& [log, placed] : tables_.places.logs())
     if (!placed.open_on(identity_.id) || !fit_to_tables(placed, entries)) {
-      record_uploads(log, entries);
+      if (const auto end = uploaded_.find(log); end != uploaded_.end())
+        entries.push_back(encode(cluster::remote::bucket_entry{
+            cluster::remote::uploaded_end_kept{log, end->second.number, end->second.record}}));
       emptied.push_back(&placed);
     }
   // The marks precede the removals, after which a repeated command could not tell what was lost.
@@ -565,9 +591,12 @@ int run_new_cluster(const config::config& values, const new_cluster_options& opt
     report = node.look();
     if (*report && (*report)->has_bucket) {
       const auto bucket = preview_bucket_restore(values, (*report)->cluster, errors);
+      if (!bucket && values.remote.enabled() && options.yes && !options.skip_unreadable)
+        return give_up("the bucket may have later records than this node, and cannot be read: " +
+                           bucket.error() + ". To continue without them, add --skip-unreadable",
+                       exit_failed);
       (*report)->bucket_error = bucket ? "" : bucket.error();
-      node.compare_with_bucket(bucket.value_or(cluster::remote::restore_report{}).partitions,
-                               **report);
+      node.compare_with_bucket(bucket.value_or(cluster::remote::restored_cluster{}), **report);
     }
   }
   if (!*report)

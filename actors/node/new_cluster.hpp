@@ -20,7 +20,7 @@ namespace lance::actors {
 struct new_cluster_options {
   bool yes = false; ///< else it only reports
   bool json = false;
-  // The remaining options belong to --from-bucket.
+  // The remaining options belong to --from-bucket, but `skip_unreadable` also works without it.
   std::string cluster{};
   bool skip_unreadable = false;
   std::vector<std::string> rewind{};
