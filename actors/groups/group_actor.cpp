@@ -276,6 +276,10 @@ void group_actor::find_positions(const find_group_positions& wanted) const {
       if (const auto at = group.offsets.find(wanted.at);
           at != group.offsets.end() && !at->second.is_negative())
         found.groups.push_back({name, at->second, group.has_members()});
+    for (const auto& [id, open] : one->transactions.table().open())
+      if (const auto& row = *open.row;
+          row.is_ongoing() && std::ranges::binary_search(row.partitions, wanted.log))
+        found.transactions.push_back({row.id, row.begin_ms});
   }
   wanted.reply(std::move(found));
 }

@@ -7,6 +7,7 @@
 #include "actors/auth/gate.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/node_call_messages.hpp"
+#include "actors/messages/position_messages.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/metadata/metadata_bucket.hpp"
 #include "actors/metadata/metadata_cluster.hpp"
@@ -127,6 +128,7 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const log_condition& what) { cluster_->changed(what); },
       [this](const compaction_condition& what) { cluster_->changed(what); },
       [this](const election_declined& what) { cluster_->give_up_replica(what.log); },
+      [this](const log_continued& what) { cluster_->rewind_groups(what); },
       [this](const capture_tables& wanted) { bucket_->capture(wanted); },
       [this](commit_bucket_entries& wanted) { bucket_->commit(std::move(wanted)); },
       [this](const bucket_change_ended& what) { bucket_->answer(what); },

@@ -50,6 +50,7 @@ class metadata_actor::cluster_part {
   void read_on();
   void caught_up(log_id log) { replicas_.caught_up(log); }
   void give_up_replica(log_id log) { replicas_.give_up(log); }
+  void rewind_groups(const log_continued& what) { replicas_.rewind_groups(what); }
   void changed(const log_condition& what) { health_.changed(what); }
   void changed(const compaction_condition& what) { nodes_.changed(what); }
   void changed(const shard_verdict& what) { nodes_.changed(what); }

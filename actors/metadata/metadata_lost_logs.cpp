@@ -3,10 +3,13 @@
 //   1. The committed offsets are looked up, so that new records get higher ones.
 //   2. A copied log is restored from the bucket.
 //   3. Idle consumer groups that are outside of the log's new range are moved into it.
+//   4. Transactions that may have lost records in the log are aborted.
 //
-// The log has no leader meanwhile, but the node starts and serves all others.
+// The log has no leader meanwhile, but the node starts and serves all others. A log that
+// continues from a remaining replica needs only step 3, and does not wait for it.
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "actors/messages/node_call_messages.hpp"
 #include "actors/messages/position_messages.hpp"
@@ -55,6 +58,10 @@ wire::log_begin furthest_reader(const journal_contents& tables, const cluster::l
   return reached;
 }
 
+bool is_beyond_end(const cluster::partition_offset& committed, const storage::log_place& end) {
+  return committed.record ? *committed.record > end.record : committed.offset > end.offset;
+}
+
 // A group beyond the end would skip new records, and so would one before the start if its
 // consumers have `auto.offset.reset=latest`.
 std::vector<node_call> calls_that_clamp(const group_positions& found, const lost_log_bounds& log) {
@@ -63,7 +70,7 @@ std::vector<node_call> calls_that_clamp(const group_positions& found, const lost
     const auto& now = each.committed;
     const bool is_before =
         now.record ? *now.record < log.begin.record : now.offset < log.begin.offset;
-    const bool is_beyond = now.record ? *now.record > log.end.record : now.offset > log.end.offset;
+    const bool is_beyond = is_beyond_end(now, log.end);
     if (each.has_members || (!is_before && !is_beyond) || calls.size() == lost_log_calls_max)
       continue;
     const auto& to = is_before ? log.begin : log.end;
@@ -76,7 +83,74 @@ std::vector<node_call> calls_that_clamp(const group_positions& found, const lost
   return calls;
 }
 
+// A transaction that began after the loss has no record in the log yet.
+void add_aborts(std::vector<node_call>& calls, const group_positions& found,
+                const cluster::remote::bucket_table& table, log_id log) {
+  const auto loss = table.losses().find(log);
+  const auto lost_ms = loss != table.losses().end() ? loss->second.wall_ms : 0;
+  for (const auto& each : found.transactions)
+    if ((lost_ms == 0 || std::cmp_less(each.begin_ms, lost_ms)) &&
+        calls.size() < lost_log_calls_max)
+      calls.push_back(command_call(lost_log_call_cookie, wire::command::abort_transaction,
+                                   wire::to_bytes(wire::transaction_name{each.id})));
+}
+
 } // namespace
+
+struct metadata_actor::replica_part::truncated_log {
+  log_id log;
+  storage::log_place end;
+  std::uint64_t deadline_ns = 0;
+  /// The commits beyond the end at the first lookup. Later ones are those of new records.
+  std::optional<std::map<std::string, cluster::partition_offset>> outdated{};
+
+  /// Removes all other groups from the lookup.
+  void keep_outdated(group_positions& found) {
+    std::erase_if(found.groups,
+                  [this](const auto& each) { return !is_beyond_end(each.committed, end); });
+    if (!outdated) {
+      outdated.emplace();
+      for (const auto& each : found.groups)
+        outdated->emplace(each.group, each.committed);
+    }
+    std::erase_if(found.groups, [this](const auto& each) {
+      const auto first = outdated->find(each.group);
+      const auto& now = each.committed;
+      return first == outdated->end() || first->second.record != now.record ||
+             (!now.record && first->second.offset != now.offset);
+    });
+  }
+};
+
+void metadata_actor::replica_part::rewind_groups(const log_continued& what) {
+  constexpr std::uint64_t timeout_ns = 3'600 * s_in_ns; // `__groups` may need a recovery too.
+  continue_rewind(std::make_shared<truncated_log>(truncated_log{
+      what.log, {{}, what.offset, what.record}, actor_.clock_.steady_ns() + timeout_ns}));
+}
+
+// Running consumers detect the truncation by the leader epoch. Their group is moved only if they
+// leave it without another commit.
+void metadata_actor::replica_part::continue_rewind(const std::shared_ptr<truncated_log>& state) {
+  const auto* row = actor_.contents_.places.find(state->log);
+  const auto* topic = row == nullptr ? nullptr : actor_.contents_.topics.find(row->topic);
+  if (topic == nullptr || actor_.follows_source(topic->name) ||
+      actor_.clock_.steady_ns() > state->deadline_ns)
+    return;
+  const auto found = std::make_shared<group_positions>();
+  const auto take = [this, state, found](bool, errc) {
+    if (found->is_complete) {
+      state->keep_outdated(*found);
+      if (found->groups.empty())
+        return;
+      actor_.send(actor_.routes_.networks.back(),
+                  node_calls{caf::actor_cast<caf::actor>(&actor_),
+                             calls_that_clamp(*found, {{}, state->end})});
+    }
+    const auto cookie = actor_.remember([this, state](bool, errc) { continue_rewind(state); });
+    actor_.delayed_send(&actor_, lost_log_request_pause, log_opened{state->log, cookie, true, {}});
+  };
+  find_positions(*row, found, actor_.remember(take));
+}
 
 // No other replica can win an election while this one is closed, because it needs all votes.
 void metadata_actor::replica_part::give_up(log_id log) {
@@ -183,13 +257,20 @@ void metadata_actor::replica_part::find_readers(log_id log) {
   const auto& row = *actor_.contents_.places.find(log);
   const auto found = std::make_shared<group_positions>();
   const auto cookie = restore_step(log, [this, log, found](bool) { readers_found(log, *found); });
+  find_positions(row, found, cookie);
+}
+
+void metadata_actor::replica_part::find_positions(const cluster::log_placement& row,
+                                                  const std::shared_ptr<group_positions>& found,
+                                                  std::uint64_t cookie) {
+  const auto log = row.log;
   const auto reply = [self = caf::actor_cast<caf::actor>(&actor_), log, cookie,
                       found](group_positions positions) {
     *found = std::move(positions);
     caf::anon_send(self, log_opened{log, cookie, true, {}});
   };
   actor_.send(actor_.routes_.groups,
-              find_group_positions{{row.topic, row.partition}, actor_.group_logs(), reply});
+              find_group_positions{{row.topic, row.partition}, log, actor_.group_logs(), reply});
 }
 
 void metadata_actor::replica_part::find_readers_after(log_id log, std::chrono::milliseconds pause) {
@@ -242,6 +323,7 @@ void metadata_actor::replica_part::readers_found(log_id log, const group_positio
     bounds = lost_log_bounds{begin, begin};
   }
   auto calls = calls_that_clamp(found, *bounds);
+  add_aborts(calls, found, tables.bucket, log);
   if (!calls.empty() && may_wait()) {
     actor_.send(actor_.routes_.networks.back(), // The forwarder is the last network.
                 node_calls{caf::actor_cast<caf::actor>(&actor_), std::move(calls)});

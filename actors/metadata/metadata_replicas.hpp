@@ -22,6 +22,7 @@ class restore_claim;
 namespace lance::actors {
 
 struct group_positions;
+struct log_continued;
 
 class metadata_actor::replica_part {
  public:
@@ -47,6 +48,8 @@ class metadata_actor::replica_part {
   /// The replica has declined its election after a declared loss. It is quarantined, and the log is
   /// then restored here as one that has lost all replicas.
   void give_up(log_id log);
+  /// Moves the consumer groups back that have committed lost records, whose offsets are reused.
+  void rewind_groups(const log_continued& what);
   /// Returns the internal logs of which that is not known yet.
   [[nodiscard]] std::vector<log_id> lagging_internal_logs() const;
   /// Returns whether this node is to get replicas that it has not begun to open.
@@ -73,6 +76,12 @@ class metadata_actor::replica_part {
     bool is_ready = false;
     unsigned steady_lookups = 0; ///< Consecutive lookups at which all `__groups` logs were led.
   };
+
+  struct truncated_log;
+  void continue_rewind(const std::shared_ptr<truncated_log>& state);
+  /// Asks the group actor, which fills `found` and then resumes the cookie.
+  void find_positions(const cluster::log_placement& row,
+                      const std::shared_ptr<group_positions>& found, std::uint64_t cookie);
 
   /// Returns true while a log that has lost all replicas is being prepared. Afterwards `begin` is
   /// where the log begins if it has no files.

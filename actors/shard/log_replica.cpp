@@ -6,6 +6,7 @@
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
 #include "actors/messages/move_throttle.hpp"
+#include "actors/messages/position_messages.hpp"
 #include "actors/messages/state_messages.hpp"
 #include "actors/shard/damage_watch.hpp"
 #include "actors/shard/log_readers.hpp"
@@ -531,6 +532,9 @@ void log_replica::lead(cluster::replica&, const storage::append_start& start, te
   shard_.metrics.add(counter::raft_elections_won);
   runtime::log(event_level(), "leadership_gained",
                {{"log", log_.id.value}, {"term", in_term.value}});
+  if (has_losses_)
+    shard_.send(shard_.routes.metadata,
+                log_continued{log_.id, start.next_offset, start.next_record});
   shard_.send(shard_.routes.ingestion,
               begin_leading{std::make_shared<const storage::append_start>(start), in_term, alone});
   report_leader({log_.id, in_term, shard_.options.groups.self, true, core().settled()});

@@ -51,9 +51,27 @@ class DeclaredLoss(Bucket):
         site.commit("billing", "orders", 30)
         site.cluster.kill([3])
         site.disconnect()
-        move(site, "orders", "2")
         move(site, "orders", "2", "--lost", 3)
         self.assertEqual(site.write("orders", [b"new"]), 30)
+
+    def test_a_group_that_has_committed_lost_records_is_rewound(self):
+        site = TieredSite("", 5, QUICK_ELECTIONS)
+        self.addCleanup(site.kill)
+        topic = placed_topic(site.start(), "orders", {}, "2,3,4")
+        stop_with_first_records(site, 3, topic)
+        for number in (2, 4, 2):  # The survivor misses these terms.
+            site.lead("orders", number)
+        topic.write(20)
+        site.commit("current", "orders", 30)
+        site.commit("lagging", "orders", 5)
+        epoch = site.describe("orders")[2]
+        site.cluster.kill([2, 4])
+        site.cluster[3].launch()
+        site.disconnect()
+        move(site, "orders", "3", "--lost", "2,4")
+        self.assertEqual(site.write("orders", topic.values(40)), 10)
+        wait_for(lambda: [site.position(each, "orders")[0] for each in ("current", "lagging")], equals=[10, 5])
+        wait_for(lambda: site.describe("orders")[2], epoch.__lt__, what="the leader epoch has risen")
 
     def test_a_lagging_voter_is_quarantined_once_the_bucket_is_readable(self):
         site = self.new_site(5).start()
@@ -83,22 +101,26 @@ class NewCluster(Bucket):
     def test_partitions_that_lag_are_restored(self):
         site = self.new_site(3).start()
         node = site.cluster[3]
-        orders, trimmed, idle = (TieredTopic(site, name).create({}, "--replicas", 3)
-                                 for name in ("orders", "trimmed", "idle"))
-        stop_with_first_records(site, 3, orders, trimmed, idle)
+        orders, trimmed, idle, emptied = (TieredTopic(site, name).create({}, "--replicas", 3)
+                                          for name in ("orders", "trimmed", "idle", "emptied"))
+        stop_with_first_records(site, 3, orders, trimmed, idle, emptied)
         add_objects(2, orders, trimmed, TieredTopic(site, "later").create({}, "--replicas", 2))
-        site.trim("trimmed", 15)
-        trimmed.forget(15)
-        self.wait_log_start(trimmed, 15)
+        orders.set({}, "--max-age", "365d")
+        for topic, start in ((trimmed, 15), (emptied, 10)):
+            site.trim(topic.name, start)
+            topic.forget(start)
+            self.wait_log_start(topic, start)
         site.kill()
 
-        def new_cluster(*flags, env=node.env):
+        def new_cluster(*flags, env=node.env, code=0):
             outcome = harness.run(node.binary, "new-cluster", "--data-dir", node.data_dir, *flags, env=env,
                                   timeout=HANG_SECONDS)
-            self.assertEqual(outcome.code, 0, outcome)
-            return outcome.text
+            self.assertEqual(outcome.code, code, outcome)
+            return outcome.errors if code else outcome.text
 
         self.assertRegex(new_cluster(env={}), "the bucket was not read.*--config")
+        wrong = node.env | {"LANCE_REMOTE_URL": f"file://{harness.temp_dir()}"}
+        self.assertIn("add --skip-unreadable", new_cluster("--yes", env=wrong, code=1))
         self.assertIn("orders/0: end offset 30, and 10 on this node", new_cluster())
         report = json.loads(new_cluster("--json", "--yes"))
         self.assertEqual([each["partition"] for each in report["lagging_partitions"]], ["orders/0", "trimmed/0"])
@@ -112,8 +134,9 @@ class NewCluster(Bucket):
         node.stop()
         node.env["LANCE_REMOTE_URL"] = f"file://{away}"
         node.start()
-        for topic in (orders, trimmed, idle):
+        for topic in (orders, trimmed, idle, emptied):
             topic.at(site).verify().write().verify()
+        self.assertIn(str(365 * 86_400), site.lnc("--json", "topic", "describe", "orders").text)
 
 
 if __name__ == "__main__":

@@ -137,6 +137,23 @@ class LostPartitions(Sites):
         self.assertEqual(site.write("orders", [b"new"]), 30)
         self.assertEqual([site.position(each, "orders")[0] for each in ("current", "lagging")], [30, 30])
 
+    def test_an_open_transaction_is_aborted(self):
+        tools.use_python_clients()
+        import confluent_kafka as kafka
+
+        site = self.new_site(3, has_bucket=False).start()
+        TieredTopic(site, "orders").create({}, "--replicas", 1).write(30)
+        producer = kafka.Producer({"bootstrap.servers": site.servers, "log_level": 0,
+                                   "transactional.id": "job", "transaction.timeout.ms": 600_000})
+        producer.init_transactions(HANG_SECONDS)
+        producer.begin_transaction()
+        producer.produce("orders", b"lost")
+        self.assertEqual(producer.flush(HANG_SECONDS), 0)
+        self.lose(site)
+        site.end("orders")
+        with self.assertRaisesRegex(kafka.KafkaException, "(?i)fenced|epoch"):
+            producer.commit_transaction(HANG_SECONDS)
+
     def test_running_clients_follow_the_new_leader(self):
         tools.use_python_clients()
         import confluent_kafka as kafka
