@@ -444,8 +444,11 @@ result<std::unique_ptr<storage::log>>
 open_replicated_log(const storage::log_environment& environment,
                     const storage::log_policy& policy) {
   auto opened = storage::log::open(environment, policy);
-  if (!opened || !policy.replicated || (*opened)->has_active() || (*opened)->segment_count() == 0 ||
-      (*opened)->state() != storage::log_state::open)
+  if (!opened || !policy.replicated || (*opened)->has_active() || (*opened)->segment_count() == 0)
+    return opened;
+  // The next leader may continue the segment, and this replica follows it when it has space again.
+  const bool is_full = (*opened)->state() == storage::log_state::no_space;
+  if (!is_full && (*opened)->state() != storage::log_state::open)
     return opened;
   const auto end = (*opened)->durable_next();
   if ((*opened)->border() == end) // The front part has the segment, which waits for its trim.
@@ -453,7 +456,7 @@ open_replicated_log(const storage::log_environment& environment,
   opened->reset();
   const auto reopened =
       storage::cut_log(*environment.door, policy.directory, {policy.log, end, end, term{}});
-  if (!reopened)
+  if (!reopened && !(is_full && storage::no_space(reopened.error())))
     return tl::unexpected(reopened.error());
   return storage::log::open(environment, policy);
 }

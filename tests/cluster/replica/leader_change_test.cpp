@@ -139,4 +139,19 @@ TEST_CASE("leader change: a log in an unusual state is reopened") {
   CHECK(here.one->log()->durable_next() == batch_number{3});
 }
 
+TEST_CASE("leader change: an ended segment continues after a restart on a full disk") {
+  replica_bench here{both};
+  here.start();
+  here.be_elected();
+  here.append(100);
+  here.one->log()->end_segment(here.ingestion->end_segment().value());
+  here.settle();
+  REQUIRE_FALSE(here.one->log()->has_active());
+  here.stop();
+  here.policy.space_held = true;
+  here.start();
+  REQUIRE(here.one->log()->state() == storage::log_state::no_space);
+  CHECK(here.one->log()->has_active());
+}
+
 } // namespace lance::cluster::replica_testing
