@@ -440,9 +440,12 @@ bool log_upkeep::continue_tiering_end(shard_log& log, std::uint64_t now_ns) {
     ending.deleted = visible.first;
   if (log.files == nullptr || !ending.before || now_ns < ending.due_ns)
     return true;
-  // A follower takes any deletion after the grace for that of its leader, so there is only one.
+  // Any deletion after the grace counts as the one that is due. A new leader may learn of that of
+  // its predecessor only when it has committed a batch.
+  if (visible.first > ending.deleted)
+    return false;
   if (!log.replica.leads())
-    return visible.first <= ending.deleted;
+    return true;
   // Outdated tables may lack the change that has resumed the tiering.
   if (!log.replica.core().settled() || now_ns >= shard_.tables_current_until_ns)
     return true;
