@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cluster/replica/control_entry.hpp"
+
 namespace lance::sim {
 
 namespace {
@@ -34,8 +36,15 @@ void deletion_checker::placed(const storage::sealed_batch& sealed) {
 void deletion_checker::committed(const cluster::log_terms& terms, batch_number end) {
   for (; end_ < end; ++end_.value) {
     const auto found = placed_.find({end_, terms.before(batch_number{end_.value + 1})});
-    if (found == placed_.end()) // A restore has written the batch.
+    // A new leader or a restore has written this control batch, which counts for an upper limit.
+    if (found == placed_.end()) {
+      if (!batches_.empty()) {
+        const auto last = batches_.rbegin()->second;
+        batches_[end_] = {last.end_record, last.append_ns, encode(cluster::control_batch{}).size(),
+                          last.position + last.payload_bytes + storage::batch_header_bytes};
+      }
       continue;
+    }
     const auto& added = batches_[end_] = found->second;
     uncommitted_bytes_ -= added.payload_bytes + storage::batch_header_bytes;
     if (requested_.contains(added.deletes_before))

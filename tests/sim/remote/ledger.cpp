@@ -89,6 +89,8 @@ void ledger::stored(const storage::remote::segment_key& key) {
   if (!objects_.insert(key).second)
     return;
   world_->require(key.end <= end_, "an object has uncommitted batches below", key.end.value);
+  if (!decided_.insert(key).second) // A lost majority may have taken a marker since.
+    return;
   for (const auto& [number, each] : entries_)
     world_->require(each.decided_at || each.batch < key.first || each.batch >= key.end,
                     "an object has an open transaction at record", number);

@@ -75,6 +75,7 @@ class ledger {
   std::map<std::uint64_t, row> entries_; // The key is the record number. Markers have no row.
   std::map<batch_number, std::uint64_t> first_records_;
   std::set<storage::remote::segment_key> objects_;
+  std::set<storage::remote::segment_key> decided_; // These had no open transaction at their upload.
   batch_number begin_{1};
   batch_number end_{1};
   std::uint64_t end_record_ = 0;
