@@ -231,8 +231,8 @@ void log_upkeep::change_kept_groups(shard_log& log,
                                     const std::shared_ptr<const kept_partition>& kept) {
   auto& retention = log.retention;
   const std::vector<std::string> none;
-  const auto& before = retention.hold != nullptr ? retention.hold->kept->groups : none;
-  const auto& after = kept != nullptr ? kept->groups : none;
+  const auto& before = retention.hold ? retention.hold->kept->groups : none;
+  const auto& after = kept ? kept->groups : none;
   if (before == after)
     return;
   // The next call of change_retention() then sees a retention that was shortened.
