@@ -18,8 +18,7 @@ bool is_idle(const shard_log& log) {
          });
 }
 
-// Limits a proposed log start to whole committed segments. No replica could reach a start inside a
-// segment, and compaction would wait for that deletion.
+// Limits a proposed log start to whole committed segments.
 batch_number committed_start(const storage::log& files, batch_number wanted,
                              batch_number committed_end) {
   if (wanted <= committed_end)

@@ -82,8 +82,13 @@ struct shard_log {
            (config.policy.uploads() || (files != nullptr && files->remote() != nullptr));
   }
   /// Returns whether files are still to be deleted. The log's files must be open.
+  ///
+  /// The committed start can lie inside the first segment, which then stays: a new leader may have
+  /// continued the segment that its predecessor had ended there.
   [[nodiscard]] bool awaits_trim() const noexcept {
-    return start.committed() > files->start_number() ||
+    return (start.committed() > files->start_number() &&
+            (files->segment_count() == 0 ||
+             files->segment_at(0).end_number() <= start.committed())) ||
            (files->compacted() != nullptr && files->has_compacted_job(start.committed())) ||
            files->has_remote_job(start.committed());
   }
