@@ -5,14 +5,14 @@
 //   3. Idle consumer groups that are outside of the log's new range are moved into it.
 //   4. Transactions that may have lost records in the log are aborted.
 //
-// The log has no leader meanwhile, but the node starts and serves all others. A log that
-// continues from a remaining replica needs only step 3, and does not wait for it.
+// The log has no leader meanwhile, but the node starts and serves all others.
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "actors/messages/node_call_messages.hpp"
 #include "actors/messages/position_messages.hpp"
+#include "actors/metadata/lost_log_calls.hpp"
 #include "actors/metadata/metadata_cluster.hpp"
 #include "actors/metadata/metadata_replicas.hpp"
 #include "actors/remote/service.hpp"
@@ -30,14 +30,10 @@ using lost_log_bounds = cluster::remote::restore_claim::bounds;
 /// `__groups` may have lost its majority too, and is recovered only after the partitions.
 constexpr std::uint64_t lost_log_groups_timeout_ns = 60 * s_in_ns;
 constexpr std::chrono::milliseconds lost_log_groups_pause{250};
-constexpr std::chrono::milliseconds lost_log_request_pause{1'000};
 constexpr std::chrono::milliseconds lost_log_store_pause{5'000};
 /// A follower learns of the last commits only from the next heartbeat, or from the next leader if
 /// the lost node was the coordinator. So the logs must have had leaders for two seconds.
 constexpr unsigned lost_log_steady_lookups = 9;
-constexpr std::size_t lost_log_calls_max = 32;
-/// No part of the actor waits for this cookie. The next lookup shows whether a call has worked.
-constexpr std::uint64_t lost_log_call_cookie = std::uint64_t{1} << 40U;
 
 wire::log_begin furthest_reader(const journal_contents& tables, const cluster::log_placement& row,
                                 const group_positions& found) {
@@ -58,150 +54,7 @@ wire::log_begin furthest_reader(const journal_contents& tables, const cluster::l
   return reached;
 }
 
-bool is_beyond_end(const cluster::partition_offset& committed, const storage::log_place& end) {
-  return committed.record ? *committed.record > end.record : committed.offset > end.offset;
-}
-
-// A group beyond the end would skip new records, and so would one before the start if its
-// consumers have `auto.offset.reset=latest`.
-std::vector<node_call> calls_that_clamp(const group_positions& found, const lost_log_bounds& log) {
-  std::vector<node_call> calls;
-  for (const auto& each : found.groups) {
-    const auto& now = each.committed;
-    const bool is_before =
-        now.record ? *now.record < log.begin.record : now.offset < log.begin.offset;
-    const bool is_beyond = is_beyond_end(now, log.end);
-    if (each.has_members || (!is_before && !is_beyond) || calls.size() == lost_log_calls_max)
-      continue;
-    const auto& to = is_before ? log.begin : log.end;
-    const wire::group_offset moved{
-        {now.at.topic, now.at.partition}, to.offset, to.record, {}, now.metadata};
-    calls.push_back(
-        command_call(lost_log_call_cookie, wire::command::set_group_positions,
-                     wire::encode_positions(wire::set_group_offsets_request{each.group, {moved}})));
-  }
-  return calls;
-}
-
-// A transaction that began after the loss has no record in the log yet.
-void add_aborts(std::vector<node_call>& calls, const group_positions& found,
-                const cluster::remote::bucket_table& table, log_id log) {
-  const auto loss = table.losses().find(log);
-  const auto lost_ms = loss != table.losses().end() ? loss->second.wall_ms : 0;
-  for (const auto& each : found.transactions)
-    if ((lost_ms == 0 || std::cmp_less(each.begin_ms, lost_ms)) &&
-        calls.size() < lost_log_calls_max)
-      calls.push_back(command_call(lost_log_call_cookie, wire::command::abort_transaction,
-                                   wire::to_bytes(wire::transaction_name{each.id})));
-}
-
 } // namespace
-
-struct metadata_actor::replica_part::truncated_log {
-  log_id log;
-  storage::log_place end;
-  std::uint64_t deadline_ns = 0;
-  /// The commits beyond the end at the first lookup. Later ones are those of new records.
-  std::optional<std::map<std::string, cluster::partition_offset>> outdated{};
-
-  /// Removes all other groups from the lookup.
-  void keep_outdated(group_positions& found) {
-    std::erase_if(found.groups,
-                  [this](const auto& each) { return !is_beyond_end(each.committed, end); });
-    if (!outdated) {
-      outdated.emplace();
-      for (const auto& each : found.groups)
-        outdated->emplace(each.group, each.committed);
-    }
-    std::erase_if(found.groups, [this](const auto& each) {
-      const auto first = outdated->find(each.group);
-      const auto& now = each.committed;
-      return first == outdated->end() || first->second.record != now.record ||
-             (!now.record && first->second.offset != now.offset);
-    });
-  }
-};
-
-void metadata_actor::replica_part::rewind_groups(const log_continued& what) {
-  constexpr std::uint64_t timeout_ns = 3'600 * s_in_ns; // `__groups` may need a recovery too.
-  continue_rewind(std::make_shared<truncated_log>(truncated_log{
-      what.log, {{}, what.offset, what.record}, actor_.clock_.steady_ns() + timeout_ns}));
-}
-
-// Running consumers detect the truncation by the leader epoch. Their group is moved only if they
-// leave it without another commit.
-void metadata_actor::replica_part::continue_rewind(const std::shared_ptr<truncated_log>& state) {
-  const auto* row = actor_.contents_.places.find(state->log);
-  const auto* topic = row == nullptr ? nullptr : actor_.contents_.topics.find(row->topic);
-  if (topic == nullptr || actor_.follows_source(topic->name) ||
-      actor_.clock_.steady_ns() > state->deadline_ns)
-    return;
-  const auto found = std::make_shared<group_positions>();
-  const auto take = [this, state, found](bool, errc) {
-    if (found->is_complete) {
-      state->keep_outdated(*found);
-      if (found->groups.empty())
-        return;
-      actor_.send(actor_.routes_.networks.back(),
-                  node_calls{caf::actor_cast<caf::actor>(&actor_),
-                             calls_that_clamp(*found, {{}, state->end})});
-    }
-    const auto cookie = actor_.remember([this, state](bool, errc) { continue_rewind(state); });
-    actor_.delayed_send(&actor_, lost_log_request_pause, log_opened{state->log, cookie, true, {}});
-  };
-  find_positions(*row, found, actor_.remember(take));
-}
-
-// No other replica can win an election while this one is closed, because it needs all votes.
-void metadata_actor::replica_part::give_up(log_id log) {
-  const auto* row = actor_.contents_.places.find(log);
-  const auto known = here_.find(log);
-  if (row == nullptr || row->lost.empty() || known == here_.end() || known->second.going)
-    return;
-  const auto directory = actor_.directory_.log_directory(known->second.topic, row->partition);
-  // The replica may be the last copy, so it stays, and declines again, while the store is away.
-  if (auto* service = actor_.options_.bucket;
-      service != nullptr &&
-      !service->segments().status().access(actor_.clock_.steady_ns()).reads.value_or(false) &&
-      actor_.contents_.bucket.uploaded_end(log, row->start) != record_number{} &&
-      !cluster::lacks_replica(*actor_.options_.member.door, directory, log))
-    return runtime::log(
-        runtime::log_level::error, "lost_log_not_restored",
-        {{"log", log.value},
-         {"directory", directory},
-         {"reason", "the bucket has more records than this replica, and cannot be read"},
-         {"effect", "the partition is unavailable. If the store is gone for good, restart this "
-                    "node without [remote] to continue from the replica"}});
-  given_up_.insert(log);
-  remove(log);
-  request_restore(log, directory);
-}
-
-// The request follows the removal, so that no crash leaves the old files to a log that is marked.
-void metadata_actor::replica_part::request_restore(log_id log, const std::string& directory) {
-  if (!given_up_.contains(log))
-    return;
-  const auto* row = actor_.contents_.places.find(log);
-  const auto* topic = row == nullptr ? nullptr : actor_.contents_.topics.find(row->topic);
-  if (topic != nullptr && !here_.contains(log)) {
-    if (!cluster::lacks_replica(*actor_.options_.member.door, directory, log)) {
-      given_up_.erase(log); // The removal has failed, and the next election repeats it.
-      return place(log);
-    }
-    const auto request =
-        wire::encode(wire::move_replicas_request{.topic = topic->name,
-                                                 .partition = row->partition,
-                                                 .replicas = {actor_.options_.node},
-                                                 .restore = true});
-    actor_.send(actor_.routes_.networks.back(), // The forwarder is the last network.
-                node_calls{caf::actor_cast<caf::actor>(&actor_),
-                           {command_call(lost_log_call_cookie, wire::command::move_replicas,
-                                         as_bytes(request))}});
-  }
-  const auto cookie =
-      actor_.remember([this, log, directory](bool, errc) { request_restore(log, directory); });
-  actor_.delayed_send(&actor_, lost_log_request_pause, log_opened{log, cookie, true, {}});
-}
 
 term metadata_actor::replica_part::first_term_of_lost(log_id log) const {
   const auto* report = actor_.leaders_.report_of(log);
@@ -322,7 +175,7 @@ void metadata_actor::replica_part::readers_found(log_id log, const group_positio
     const storage::log_place begin{row.start, state.begin.offset, state.begin.record};
     bounds = lost_log_bounds{begin, begin};
   }
-  auto calls = calls_that_clamp(found, *bounds);
+  auto calls = calls_that_clamp(found, bounds->begin, bounds->end);
   add_aborts(calls, found, tables.bucket, log);
   if (!calls.empty() && may_wait()) {
     actor_.send(actor_.routes_.networks.back(), // The forwarder is the last network.
