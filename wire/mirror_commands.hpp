@@ -78,13 +78,13 @@ struct mirror_progress {
   /// The last Fetch that reached the high watermark was sent at this time, and its batches are
   /// committed here.
   std::int64_t complete_ms = 0;
-  mirror_trouble trouble{};
+  mirror_error error{};
   static void layout(auto& self, auto& io) {
     io("partition", self.partition);
     io("end", self.end);
     io("source_end", self.source_end);
     io("complete_ms", self.complete_ms);
-    io("trouble", self.trouble, {.sparse = true});
+    io("trouble", self.error, {.sparse = true});
   }
   friend bool operator==(const mirror_progress&, const mirror_progress&) = default;
 };
@@ -92,11 +92,11 @@ struct mirror_progress {
 /// A note names something that is not copied, or that the operator has to know first.
 struct mirror_note {
   std::string subject{}; ///< Examples are `topic orders`, `group billing`, `user ann` and `acls`.
-  mirror_trouble trouble{}; ///< The cause is `none` for a remark.
-  bool blocks = false;      ///< The command that was tried would fail.
+  mirror_error error{};  ///< The cause is `none` for a remark.
+  bool blocks = false;   ///< The command that was tried would fail.
   static void layout(auto& self, auto& io) {
     io("subject", self.subject, {.bytes_max = mirror_text_bytes_max});
-    io("trouble", self.trouble);
+    io("trouble", self.error);
     io("blocks", self.blocks);
   }
   friend bool operator==(const mirror_note&, const mirror_note&) = default;
@@ -105,7 +105,7 @@ inline constexpr std::size_t mirror_link_notes_max = 200;
 
 /// The threads of a link on the leader of `__meta` know these facts.
 struct mirror_link_facts {
-  mirror_trouble trouble{};
+  mirror_error error{};
   /// The last complete round of each kind began at this time. The time is 0 before the first one.
   std::int64_t topics_ms = 0;
   std::int64_t access_ms = 0;
@@ -117,7 +117,7 @@ struct mirror_link_facts {
   std::vector<mirror_note> notes{};
   static void layout(auto& self, auto& io) {
     constexpr member_rule names{.bytes_max = 255, .count_max = mirror_link_notes_max};
-    io("trouble", self.trouble);
+    io("trouble", self.error);
     io("topics_ms", self.topics_ms);
     io("access_ms", self.access_ms);
     io("groups_ms", self.groups_ms);
@@ -146,7 +146,7 @@ struct mirror_topic_status {
   std::uint32_t partition_count = 0;
   std::optional<std::uint64_t> lag{}; ///< The lag, in offsets, needs all partitions' reports.
   std::int64_t complete_ms = 0;       ///< The time is the earliest of all partitions.
-  mirror_trouble trouble{};           ///< The trouble is a partition's first, or else the row's.
+  mirror_error error{};               ///< The error is a partition's first, or else the row's.
   std::uint64_t beyond_fork = 0;      ///< The member counts the source's offsets beyond the forks.
   std::uint64_t jumped = 0;           ///< The member counts sequences skipped after a fail-over.
   std::vector<mirror_progress> partitions{};
@@ -155,7 +155,7 @@ struct mirror_topic_status {
     io("partition_count", self.partition_count);
     io("lag", self.lag, {.sparse = true});
     io("complete_ms", self.complete_ms);
-    io("trouble", self.trouble);
+    io("trouble", self.error);
     io("beyond_fork", self.beyond_fork);
     io("jumped", self.jumped);
     io("partitions", self.partitions);

@@ -159,7 +159,7 @@ enum class mirror_cause : std::uint8_t {
           "local_failure"};
 }
 
-struct mirror_trouble {
+struct mirror_error {
   mirror_cause cause = mirror_cause::none;
   std::string detail{}; ///< The sentence names the facts, and has passed mirror_text().
   static void layout(auto& self, auto& io) {
@@ -167,7 +167,7 @@ struct mirror_trouble {
     io("detail", self.detail, {.bytes_max = mirror_text_bytes_max});
   }
   [[nodiscard]] bool is_set() const noexcept { return cause != mirror_cause::none; }
-  friend bool operator==(const mirror_trouble&, const mirror_trouble&) = default;
+  friend bool operator==(const mirror_error&, const mirror_error&) = default;
 };
 /// Returns what the operator can do, with the exact command. `topic` may be empty.
 [[nodiscard]] std::string mirror_remedy(mirror_cause cause, std::string_view link,
@@ -253,8 +253,8 @@ struct mirror_topic {
   mirror_state earlier = mirror_state::following; ///< A failed operation goes back to this state.
   mirror_order order{};
   std::int64_t ordered_ms = 0;
-  mirror_trouble trouble{}; ///< The topic is stopped for this reason, or its last operation failed.
-  std::string uuid{};       ///< The source's topic id is empty if the source has no ids.
+  mirror_error error{}; ///< The topic is stopped for this reason, or its last operation failed.
+  std::string uuid{};   ///< The source's topic id is empty if the source has no ids.
   std::int32_t epoch_base = 0;
   std::int32_t first_epoch_base = 0; ///< The topic had this base before its first recopy.
   bool fenced = false;  ///< The link's fence may exist. The flag is set before it is created.
@@ -277,7 +277,7 @@ struct mirror_topic {
     io("earlier", self.earlier);
     io("order", self.order);
     io("ordered_ms", self.ordered_ms);
-    io("trouble", self.trouble);
+    io("trouble", self.error);
     io("uuid", self.uuid, {.bytes_max = 22});
     io("epoch_base", self.epoch_base);
     io("first_epoch_base", self.first_epoch_base);

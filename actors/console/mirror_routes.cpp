@@ -30,7 +30,7 @@ json mirror_topic_json(const wire::mirror_topic_status& topic, std::int64_t now_
   auto row = wire::json_writer::value_of(topic);
   if (const auto age = client::mirror_age_ms(topic, now_ms))
     row["age_ms"] = *age;
-  if (topic.trouble.is_set())
+  if (topic.error.is_set())
     row["remedy"] = client::mirror_topic_remedy(topic);
   return row;
 }
@@ -61,8 +61,8 @@ response get_mirrors(const request& asked) {
             {"command", asked.command({"mirror", "status"})}};
   for (const auto& each : list->links) {
     auto link = wire::json_writer::value_of(each);
-    if (each.facts.trouble.is_set())
-      link["remedy"] = wire::mirror_remedy(each.facts.trouble.cause, each.link.name, {});
+    if (each.facts.error.is_set())
+      link["remedy"] = wire::mirror_remedy(each.facts.error.cause, each.link.name, {});
     body["links"].push_back(std::move(link));
   }
   for (const auto at : order->page(*offset, *limit))

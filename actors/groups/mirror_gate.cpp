@@ -16,10 +16,11 @@ bool mirror_gate::is_followed(std::string_view group, const cluster::group_origi
 }
 
 bool mirror_gate::awaits_source(std::string_view group, const cluster::group_origin& origin,
-                                cluster::group_access access, std::uint64_t now_ns) {
+                                cluster::mirror::group_access access, std::uint64_t now_ns) {
   const auto& view = topics_.mirrors();
-  const bool only_reads = access == cluster::group_access::fetch_offsets;
-  if (view == nullptr || !cluster::group_awaits_source(view->table(), group, origin, access))
+  const bool only_reads = access == cluster::mirror::group_access::fetch_offsets;
+  if (view == nullptr ||
+      !cluster::mirror::group_awaits_source(view->table(), group, origin, access))
     return (!only_reads || origin.lowered) && is_followed(group, origin, now_ns);
   if (only_reads)
     return true;
@@ -36,7 +37,7 @@ bool mirror_gate::awaits_recopy(std::string_view group) {
     saved_.clear();
     if (const auto* saved = view_ == nullptr ? nullptr : view_->table().saved_offsets())
       for (const auto& each : *saved)
-        if (cluster::awaits_restore(view_->table(), each))
+        if (cluster::mirror::awaits_restore(view_->table(), each))
           saved_.insert(each.group);
   }
   return saved_.contains(group);

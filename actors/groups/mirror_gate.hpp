@@ -16,9 +16,9 @@
 #include "actors/messages/topic_directory.hpp"
 #include "cluster/mirror/group_origin.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 enum class group_access : std::uint8_t;
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror
 
 namespace lance::actors {
 
@@ -34,7 +34,7 @@ class mirror_gate {
 
   /// Returns true if the client has to wait for the source, and notes the group as wanted.
   [[nodiscard]] bool awaits_source(std::string_view group, const cluster::group_origin& origin,
-                                   cluster::group_access access, std::uint64_t now_ns);
+                                   cluster::mirror::group_access access, std::uint64_t now_ns);
   [[nodiscard]] bool awaits_recopy(std::string_view group);
   /// Returns true if the group must not expire, because a link keeps it up to date.
   [[nodiscard]] bool is_followed(std::string_view group, const cluster::group_origin& origin,

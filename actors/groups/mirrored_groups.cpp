@@ -16,11 +16,11 @@ namespace lance::actors {
 
 namespace {
 
-std::optional<cluster::group_access> mirrored_access_of(const control_request& request) {
+std::optional<cluster::mirror::group_access> mirrored_access_of(const control_request& request) {
   using wire::kafka::consumer_group_heartbeat_request;
   switch (request.code) {
   case wire::command::join_group:
-    return cluster::group_access::join;
+    return cluster::mirror::group_access::join;
   case wire::command::commit_group:
   case wire::command::commit_group_positions:
   case wire::command::set_group_offsets:
@@ -28,9 +28,9 @@ std::optional<cluster::group_access> mirrored_access_of(const control_request& r
   case wire::command::commit_classic_group:
   case wire::command::commit_in_transaction:
   case wire::command::delete_group_positions:
-    return cluster::group_access::commit;
+    return cluster::mirror::group_access::commit;
   case wire::command::get_group_positions:
-    return cluster::group_access::fetch_offsets;
+    return cluster::mirror::group_access::fetch_offsets;
   case wire::command::classic_group:
     break;
   default:
@@ -38,7 +38,7 @@ std::optional<cluster::group_access> mirrored_access_of(const control_request& r
   }
   const auto key = wire::classic_key_of(request.payload);
   if (key && *key == wire::kafka::join_group_request::api.key)
-    return cluster::group_access::join;
+    return cluster::mirror::group_access::join;
   if (!key || *key != consumer_group_heartbeat_request::api.key)
     return std::nullopt;
   const auto asked = wire::decode_classic_group(request.payload);
@@ -46,7 +46,7 @@ std::optional<cluster::group_access> mirrored_access_of(const control_request& r
     return std::nullopt;
   const auto beat = kafka_message<consumer_group_heartbeat_request>(*asked);
   if (beat && beat->member_epoch == 0)
-    return cluster::group_access::join;
+    return cluster::mirror::group_access::join;
   return std::nullopt;
 }
 
@@ -153,7 +153,7 @@ void group_log::write_mirrored(const std::shared_ptr<mirror_call>& call,
     return call->fail(errc::invalid_name, "a consumer group has an invalid name");
   auto origin = table_.origin_of(change.group);
   const bool was_own = origin.own;
-  if (!cluster::apply_group_change(origin, change))
+  if (!cluster::mirror::apply_group_change(origin, change))
     return;
   auto offsets = mirrored_offsets_of(change, topics_);
   if (!offsets)

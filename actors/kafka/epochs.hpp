@@ -27,7 +27,7 @@ inline constexpr std::int32_t no_epoch = -1;
 [[nodiscard]] inline std::int32_t epoch_of(const mirror_view* mirrors, log_id log,
                                            std::optional<term> in_term) noexcept {
   const auto* row = in_term ? find_mirrored(mirrors, log).row : nullptr;
-  return row == nullptr ? epoch_of(in_term) : cluster::shown_epoch(row, *in_term);
+  return row == nullptr ? epoch_of(in_term) : cluster::mirror::shown_epoch(row, *in_term);
 }
 /// Returns the epoch that clients see for a term of this log.
 [[nodiscard]] inline std::int32_t epoch_of(const topic_directory& topics, log_id log,

@@ -224,7 +224,7 @@ void fetch_answer::place_sources(fetch_session& list) {
       to.came = true;
       to.error = one.error;
     } else if (to.beyond_end && one.offset >= 0 &&
-               cluster::end_is_the_sources(find_mirrored(list.mirrors(), *one.log).row)) {
+               cluster::mirror::end_is_the_sources(find_mirrored(list.mirrors(), *one.log).row)) {
       to.error = error_code::offset_not_available; // The consumer is ahead of the copy, and waits.
     } else if (to.batches > 0 && list.mirrors() != nullptr) {
       to.in_term = term{static_cast<std::uint64_t>(epoch_of(list.mirrors(), *one.log, to.in_term))};

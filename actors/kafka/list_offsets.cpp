@@ -113,7 +113,7 @@ task<list_offsets_response> handle_list_offsets(request_context& host,
         why = error_code::unsupported_version;
       } else if (timestamp == of_end || timestamp == of_begin) {
         if (timestamp == of_end &&
-            cluster::end_is_the_sources(find_mirrored(host.view().topics, *log).row)) {
+            cluster::mirror::end_is_the_sources(find_mirrored(host.view().topics, *log).row)) {
           mirrors.push_back(*log);
           mirror_places.push_back(places.size());
         }
@@ -222,12 +222,13 @@ handle_offset_for_leader_epoch(request_context& host,
       if (why != error_code::none || one.leader_epoch < 0)
         continue;
       const auto mirrored = find_mirrored(host.view().topics, *log);
-      const auto end = cluster::end_of_epoch(mirrored.row, mirrored.partition, one.leader_epoch);
-      if (end.what == cluster::epoch_answer::kind::wait) {
+      const auto end =
+          cluster::mirror::end_of_epoch(mirrored.row, mirrored.partition, one.leader_epoch);
+      if (end.what == cluster::mirror::epoch_end_rule::kind::wait) {
         to.error_code = number_of(error_code::not_leader_or_follower);
         continue;
       }
-      if (end.what == cluster::epoch_answer::kind::fixed) {
+      if (end.what == cluster::mirror::epoch_end_rule::kind::fixed) {
         to.leader_epoch = one.leader_epoch;
         to.end_offset = end.end;
         continue;

@@ -37,9 +37,9 @@ void session::choose_mirror_way(log_id log, error_code& fault) {
   const auto* row = mirrored_log_in(node, log).row;
   if (row == nullptr)
     return;
-  const auto way = cluster::judge_write(row, node.tables == tables_status::current);
-  out_.to_source = way == cluster::mirror_write::forward;
-  if (way == cluster::mirror_write::wait) {
+  const auto way = cluster::mirror::route_write(row, node.tables == tables_status::current);
+  out_.to_source = way == cluster::mirror::write_route::forward;
+  if (way == cluster::mirror::write_route::wait) {
     out_.awaits_mirror = true;
     fault = error_code::not_enough_replicas;
   }
@@ -56,7 +56,8 @@ bool session::forward_to_source() {
   const bool can_forward = !out_.transactional && node.tables == tables_status::current;
   const auto channel = host_.reply_channel();
   if (!channel || now_ns >= out_.forward_until_ns ||
-      cluster::judge_write(found.row, can_forward) != cluster::mirror_write::forward) {
+      cluster::mirror::route_write(found.row, can_forward) !=
+          cluster::mirror::write_route::forward) {
     complete_partition(out_.number, error_code::not_enough_replicas, -1, mirror_takes_no_batch);
     return true;
   }
@@ -65,8 +66,8 @@ bool session::forward_to_source() {
     batch.reserve(out_.header.payload_length);
     for (const auto piece : input_.pieces())
       batch.insert(batch.end(), piece.begin(), piece.end());
-    auto done = [channel,
-                 to = connection_.address(out_.number)](const cluster::source_produced& outcome) {
+    auto done = [channel, to = connection_.address(out_.number)](
+                    const cluster::mirror::source_produced& outcome) {
       control_reply reply;
       reply.to = to;
       reply.payload = wire::encode_mirror_call(

@@ -68,7 +68,7 @@ std::vector<std::string> mirror_board::take_refused_names(std::string_view link)
   return names;
 }
 
-mirror_view::mirror_view(std::shared_ptr<const cluster::mirror_tables> tables,
+mirror_view::mirror_view(std::shared_ptr<const cluster::mirror::mirror_tables> tables,
                          std::shared_ptr<mirror_board> board)
     : tables_(std::move(tables)), board_(std::move(board)) {
   for (const auto& [name, topic] : tables_->topics) {

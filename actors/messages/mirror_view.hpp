@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 #include "runtime/types.hpp"
 
 namespace lance::actors {
@@ -23,13 +23,13 @@ namespace lance::actors {
 class batch_forwarder {
  public:
   /// The code is Kafka's, as the client gets it.
-  using completion = std::function<void(const cluster::source_produced&)>;
+  using completion = std::function<void(const cluster::mirror::source_produced&)>;
   virtual ~batch_forwarder() = default;
 
   /// Sends a batch to the source, and calls `done` once, on any thread. Does not block. Returns
   /// false and calls nothing if the queue is full, or the topic is no longer `forwarding`.
-  [[nodiscard]] virtual bool forward(cluster::source_partition to, std::vector<std::byte> batch,
-                                     completion done) = 0;
+  [[nodiscard]] virtual bool forward(cluster::mirror::source_partition to,
+                                     std::vector<std::byte> batch, completion done) = 0;
 };
 
 /// A node has one board. Any thread may call it, and no call waits for more than a short lock.
@@ -72,7 +72,7 @@ struct mirrored_log {
 
 class mirror_view {
  public:
-  mirror_view(std::shared_ptr<const cluster::mirror_tables> tables,
+  mirror_view(std::shared_ptr<const cluster::mirror::mirror_tables> tables,
               std::shared_ptr<mirror_board> board);
   /// Makes a view with one more log, without copying the tables. tables()->topics lacks the log.
   /// The previous view's table has the row, and partition 0 brings the topic.
@@ -84,10 +84,11 @@ class mirror_view {
   [[nodiscard]] std::size_t log_count() const noexcept {
     return logs_.size() + (base_ ? base_->logs_.size() : 0);
   }
-  [[nodiscard]] const std::shared_ptr<const cluster::mirror_tables>& tables() const noexcept {
+  [[nodiscard]] const std::shared_ptr<const cluster::mirror::mirror_tables>&
+  tables() const noexcept {
     return tables_;
   }
-  [[nodiscard]] const cluster::mirrors& table() const noexcept { return tables_->table; }
+  [[nodiscard]] const cluster::mirror::mirrors& table() const noexcept { return tables_->table; }
   [[nodiscard]] const std::shared_ptr<mirror_board>& board() const noexcept { return board_; }
   /// The rows live as long as the view.
   [[nodiscard]] const wire::mirror_topic* row_of(topic_id topic) const noexcept;
@@ -100,7 +101,7 @@ class mirror_view {
  private:
   void add_topic(topic_id topic, const wire::mirror_topic& row);
 
-  std::shared_ptr<const cluster::mirror_tables> tables_;
+  std::shared_ptr<const cluster::mirror::mirror_tables> tables_;
   std::shared_ptr<mirror_board> board_;
   std::shared_ptr<const mirror_view> base_; ///< With a base the maps have only the added logs.
   std::map<topic_id, const wire::mirror_topic*> rows_;

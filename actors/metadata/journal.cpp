@@ -114,13 +114,13 @@ result<applied_entry> apply_tee(journal_contents& to, byte_view entry) {
 }
 
 result<applied_entry> apply_mirror(journal_contents& to, byte_view entry) {
-  const auto decoded = cluster::decode_mirror_entry(entry);
+  const auto decoded = cluster::mirror::decode_mirror_entry(entry);
   if (!decoded)
     return tl::unexpected{decoded.error()};
   applied_entry done;
   if (const auto taken = to.mirrors.apply(*decoded); !taken)
     done.refusal = taken.error().code;
-  const auto* marks = std::get_if<cluster::mirror_marks_changed>(&*decoded);
+  const auto* marks = std::get_if<cluster::mirror::mirror_marks_changed>(&*decoded);
   const bool only_confirms = marks != nullptr && marks->marked.empty() && marks->unmarked.empty();
   done.mirrors = done.refusal == errc{} && !only_confirms;
   return done;
@@ -145,7 +145,7 @@ void pass_summary(journal_contents& to, bool begins) {
     to.offsets = cluster::consumer_offsets{};
     to.rights = cluster::security{};
     to.tees = cluster::tees{};
-    to.mirrors = cluster::mirrors{};
+    to.mirrors = cluster::mirror::mirrors{};
     to.bucket = cluster::remote::bucket_table{};
   }
   to.whole = !begins && to.summing;

@@ -37,7 +37,7 @@ struct journal_contents {
   cluster::topology places{};
   cluster::security rights{}; ///< beside those in the node's own files
   cluster::tees tees{};
-  cluster::mirrors mirrors{};
+  cluster::mirror::mirrors mirrors{};
   cluster::remote::bucket_table bucket{};
   /// No entry is missing before those that were applied. After a compaction some are, until a
   /// snapshot was applied as a whole. On a running node the internal_log keeps track of this.

@@ -627,7 +627,7 @@ void metadata_actor::remove(const reply_address& to, topic_id id) {
                     id.value == 0 ? "the default topic cannot be deleted"
                                   : "Topic " + std::to_string(id.value) + " not found");
     if (const auto why =
-            cluster::why_not_deleted(contents_.mirrors, contents_.topics.find(id)->name);
+            cluster::mirror::why_not_deleted(contents_.mirrors, contents_.topics.find(id)->name);
         !why.empty())
       return refuse(to, errc::invalid_request, why);
     change(to, *planned, {}, [this, to, id](const applied_entry& applied) {
@@ -660,7 +660,8 @@ void metadata_actor::set_policy(const control_request& from, topic_id id,
     if (!planned)
       return refuse_topic(to, asked, planned.error());
     const auto& before = *contents_.topics.find(id);
-    if (auto why = cluster::why_not_changed(contents_.mirrors, before, asked.policy); !why.empty())
+    if (auto why = cluster::mirror::why_not_changed(contents_.mirrors, before, asked.policy);
+        !why.empty())
       return refuse_topic(
           to, asked,
           {errc::invalid_request, wire::kafka::error_code::policy_violation, std::move(why)});

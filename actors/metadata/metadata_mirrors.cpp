@@ -26,26 +26,26 @@ constexpr std::size_t held_creations_max = 1'000;
 constexpr std::uint64_t absent_name_lasts_ns = 2 * s_in_ns;
 
 // Returns a function that logs what the entry is about to change.
-std::function<void()> mirror_event_of(const cluster::mirrors& table,
-                                      const cluster::mirror_entry& entry) {
+std::function<void()> mirror_event_of(const cluster::mirror::mirrors& table,
+                                      const cluster::mirror::mirror_entry& entry) {
   using runtime::log_level;
-  if (const auto* kept = std::get_if<cluster::mirror_link_kept>(&entry);
+  if (const auto* kept = std::get_if<cluster::mirror::mirror_link_kept>(&entry);
       kept != nullptr && table.find_link(kept->row.name) == nullptr)
     return [link = kept->row.name, from = kept->row.from.front()] {
       runtime::log(log_level::info, "mirror_created", {{"link", link}, {"from", from}});
     };
-  if (const auto* gone = std::get_if<cluster::mirror_link_removed>(&entry))
+  if (const auto* gone = std::get_if<cluster::mirror::mirror_link_removed>(&entry))
     return [link = gone->name] {
       runtime::log(log_level::info, "mirror_deleted", {{"link", link}});
     };
-  const auto* kept = std::get_if<cluster::mirror_topic_kept>(&entry);
+  const auto* kept = std::get_if<cluster::mirror::mirror_topic_kept>(&entry);
   const auto* before = kept == nullptr ? nullptr : table.find_topic(kept->row.name);
   if (kept == nullptr ||
       (before != nullptr && before->state == kept->row.state && before->step == kept->row.step))
     return [] {};
   const auto& row = kept->row;
   return [link = row.link, topic = row.name, state = row.state, step = row.step,
-          cause = row.trouble.cause] {
+          cause = row.error.cause] {
     runtime::log(log_level::info, "mirror_state_changed",
                  {{"link", link},
                   {"topic", topic},
@@ -99,7 +99,7 @@ bool metadata_actor::mirror_part::handle(const control_request& request) {
 }
 
 void metadata_actor::mirror_part::write(const reply_address& to,
-                                        const std::vector<cluster::mirror_entry>& entries,
+                                        const std::vector<cluster::mirror::mirror_entry>& entries,
                                         std::function<void()> then) {
   if (entries.empty())
     return then();
@@ -111,7 +111,7 @@ void metadata_actor::mirror_part::write(const reply_address& to,
   const auto all = std::make_shared<gathered>(gathered{entries.size(), std::move(then)});
   for (const auto& entry : entries)
     actor_.turns_.write(
-        actor_.journal_, cluster::encode(entry),
+        actor_.journal_, encode(entry),
         [this, to, all, tell = mirror_event_of(actor_.contents_.mirrors, entry)](const auto& what) {
           if (what.made && what.refusal == errc{})
             tell();
@@ -186,7 +186,7 @@ void metadata_actor::mirror_part::describe(const control_request& request,
   const auto visible = visible_names::in_cluster_lists(actor_.options_.access, request.who.get());
   const bool sees_links = caller_has(request, cluster::rights::describe_cluster);
   if (!asked.link.empty() && sees_links && table.find_link(asked.link) == nullptr) {
-    const auto refusal = cluster::unknown_link(asked.link);
+    const auto refusal = cluster::mirror::unknown_link(asked.link);
     return actor_.refuse(request.from, refusal.code, refusal.sentence);
   }
   const auto is_asked = [&](const std::string& link) {
@@ -212,10 +212,10 @@ void metadata_actor::mirror_part::describe(const control_request& request,
       status.row.left_out.clear();
     if (!sees_links) { // The sentences name the source's brokers and transactional ids.
       status.row.order.abort_transactions.clear();
-      status.row.trouble.detail.clear();
-      status.trouble.detail.clear();
+      status.row.error.detail.clear();
+      status.error.detail.clear();
       for (auto& each : status.partitions)
-        each.trouble.detail.clear();
+        each.error.detail.clear();
     }
     bytes += wire::size_in_bytes(status.row) + wire::size_in_bytes(status.partitions);
     list.topics.push_back(std::move(status));
@@ -233,9 +233,9 @@ void metadata_actor::mirror_part::ask(const control_request& request,
                          "permission denied: asking the source of a mirror takes the right admin "
                          "on all topics");
   if (asked.question == wire::mirror_question::survey) {
-    auto why = cluster::flaw_of_link(asked.link);
+    auto why = cluster::mirror::flaw_of_link(asked.link);
     if (why.empty())
-      why = cluster::flaw_beside_links(actor_.contents_.mirrors, asked.link);
+      why = cluster::mirror::flaw_beside_links(actor_.contents_.mirrors, asked.link);
     if (why.empty())
       why = why_access_is_not_copied(asked.link);
     if (!why.empty())
@@ -246,7 +246,7 @@ void metadata_actor::mirror_part::ask(const control_request& request,
   // The caller names only the link, so that it cannot send the credentials to another address.
   const auto* link = actor_.contents_.mirrors.find_link(asked.link.name);
   if (link == nullptr) {
-    const auto refusal = cluster::unknown_link(asked.link.name);
+    const auto refusal = cluster::mirror::unknown_link(asked.link.name);
     return actor_.refuse(to, refusal.code, refusal.sentence);
   }
   auto complete = asked;
@@ -266,11 +266,11 @@ bool metadata_actor::mirror_part::holds_creation(const reply_address& to,
                                                  wire::topic_form form) {
   if (!wire::valid_topic_name(asked.name) || actor_.contents_.topics.find(asked.name) != nullptr)
     return false;
-  const auto claim = cluster::claim_on(actor_.contents_.mirrors, asked.name);
-  if (claim.what == cluster::mirror_creation::free)
+  const auto claim = cluster::mirror::claim_on(actor_.contents_.mirrors, asked.name);
+  if (claim.what == cluster::mirror::mirror_creation::free)
     return false;
   held_creation held{to, asked, form, claim.link};
-  if (claim.what == cluster::mirror_creation::wait) {
+  if (claim.what == cluster::mirror::mirror_creation::wait) {
     refuse_creation(held, "it is about to be copied");
     return true;
   }
@@ -314,7 +314,7 @@ void metadata_actor::mirror_part::refuse_creation(const held_creation& held,
                     ", and " + why + "; try again, or see lnc mirror status " + held.link);
 }
 
-// -- updates of courses ----------------------------------------------------------------------
+// -- updates of tasks ----------------------------------------------------------------------
 
 void metadata_actor::mirror_part::begin_update(const update_ref& update) {
   const auto& tables = actor_.contents_;
@@ -337,14 +337,14 @@ void metadata_actor::mirror_part::change_next_topic(const update_ref& update) {
     const auto* shape =
         at < asked.replaced.size() ? nullptr : &asked.shapes[at - asked.replaced.size()];
     const auto& name = shape == nullptr ? asked.replaced[at] : shape->name;
-    const auto refuse = [&](wire::mirror_trouble why) {
-      update->answer.refused.push_back({.subject = name, .trouble = std::move(why)});
+    const auto refuse = [&](wire::mirror_error why) {
+      update->answer.refused.push_back({.subject = name, .error = std::move(why)});
     };
     const auto planned =
         shape == nullptr
-            ? cluster::plan_replacement(tables.mirrors, tables.topics, asked.link, name)
-            : cluster::plan_shape(tables.mirrors, actor_.topic_facts(), asked.link, *shape,
-                                  actor_.clock_.wall_ns() / s_in_ns);
+            ? cluster::mirror::plan_replacement(tables.mirrors, tables.topics, asked.link, name)
+            : cluster::mirror::plan_shape(tables.mirrors, actor_.topic_facts(), asked.link, *shape,
+                                          actor_.clock_.wall_ns() / s_in_ns);
     const auto* current = tables.topics.find(name);
     if (!planned)
       refuse(planned.error());
@@ -363,9 +363,9 @@ void metadata_actor::mirror_part::change_next_topic(const update_ref& update) {
       });
   }
   // An entry without marks changes nothing, but only a node that still leads can commit it.
-  std::vector<cluster::mirror_entry> round;
+  std::vector<cluster::mirror::mirror_entry> round;
   if (!update->confirmed && !actor_.options_.member.alone)
-    round.emplace_back(cluster::mirror_marks_changed{.link = asked.link});
+    round.emplace_back(cluster::mirror::mirror_marks_changed{.link = asked.link});
   write(update->to, round, [this, update] { end_update(update); });
 }
 
@@ -478,7 +478,7 @@ void metadata_actor::mirror_part::disk_changed(bool is_short) {
 }
 
 void metadata_actor::mirror_part::leadership_changed() {
-  reports_ = cluster::mirror_reports{actor_.clock_.steady_ns()};
+  reports_ = cluster::mirror::mirror_reports{actor_.clock_.steady_ns()};
 }
 
 void metadata_actor::mirror_part::tick() {

@@ -75,17 +75,18 @@ class metadata_actor::mirror_part {
                                                   const std::string& topic) const;
   void note_running_nodes();
   /// Calls `then` when all entries are applied, or at once without any. A failure goes to `to`.
-  void write(const reply_address& to, const std::vector<cluster::mirror_entry>& entries,
+  void write(const reply_address& to, const std::vector<cluster::mirror::mirror_entry>& entries,
              std::function<void()> then);
 
   metadata_actor& actor_;
   mirror_news news_;
-  cluster::mirror_reports reports_;
+  cluster::mirror::mirror_reports reports_;
   std::map<std::uint64_t, held_creation> held_; ///< The key is the cookie of the question.
   std::uint64_t last_cookie_ = 0;
   std::map<std::string, std::uint64_t> absent_ns_; ///< The source lacked each name at this time.
   std::vector<log_id> led_; ///< This node leads these mirrored logs, which ascend.
-  std::shared_ptr<const cluster::mirror_tables> led_of_; ///< `led_` was made from these tables.
+  std::shared_ptr<const cluster::mirror::mirror_tables>
+      led_of_; ///< `led_` was made from these tables.
   bool is_disk_short_ = false;
 };
 

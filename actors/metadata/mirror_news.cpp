@@ -49,11 +49,11 @@ std::optional<mirrors_seen> mirror_news::next_view(bool tables_current) {
   const auto& table = tables_.mirrors;
   if (std::exchange(is_outdated_, false) &&
       (view_ != nullptr || !table.links().empty() || !table.topics().empty())) {
-    auto made = cluster::mirror_tables_of(table, tables_.topics, tables_.places);
+    auto made = cluster::mirror::mirror_tables_of(table, tables_.topics, tables_.places);
     made.has_bucket = has_bucket_;
     made.formats = formats_;
     view_ = std::make_shared<const mirror_view>(
-        std::make_shared<const cluster::mirror_tables>(std::move(made)), board_);
+        std::make_shared<const cluster::mirror::mirror_tables>(std::move(made)), board_);
     lags_ = false;
   } else if (view_ == nullptr || (!became_current && !is_untold)) {
     return std::nullopt;

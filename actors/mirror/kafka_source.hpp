@@ -8,13 +8,13 @@
 
 #include "client/admin/admin.hpp"
 #include "client/net/connector.hpp"
-#include "cluster/mirror/mirror_site.hpp"
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 struct source_means {
-  /// The dialer judges each address by `mirror.targets`, and its connections end when the owner
+  /// The dialer checks each address by `mirror.targets`, and its connections end when the owner
   /// stops the thread.
   client::dialer dial{};
   std::string credentials_dir{};
@@ -23,18 +23,18 @@ struct source_means {
 };
 
 /// Does not block. The source connects when it is asked, and reads the credentials each time.
-[[nodiscard]] std::unique_ptr<cluster::mirror_source>
+[[nodiscard]] std::unique_ptr<cluster::mirror::source_cluster>
 make_kafka_source(const wire::mirror_link& link, const source_means& means);
 
 /// Answers mirror_question::survey, and changes nothing. `own` is connected to this node. Blocks.
-[[nodiscard]] cluster::mirror_result<wire::mirror_survey>
-survey_source(const wire::mirror_link& link, const source_means& means, cluster::mirror_site& site,
-              client::admin& own);
+[[nodiscard]] cluster::mirror::call_result<wire::mirror_survey>
+survey_source(const wire::mirror_link& link, const source_means& means,
+              cluster::mirror::target_cluster& target, client::admin& own);
 
 /// Copies the users, tokens and quotas of a LANCE source once, and returns notes on what it left
 /// out. Blocks.
-[[nodiscard]] cluster::mirror_result<std::vector<wire::mirror_note>>
-copy_users(const wire::mirror_link& link, const source_means& means, cluster::mirror_site& site,
-           client::admin& own);
+[[nodiscard]] cluster::mirror::call_result<std::vector<wire::mirror_note>>
+copy_users(const wire::mirror_link& link, const source_means& means,
+           cluster::mirror::target_cluster& target, client::admin& own);
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

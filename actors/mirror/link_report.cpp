@@ -7,11 +7,11 @@
 #include "actors/mirror/link_work.hpp"
 #include "runtime/log.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
-bool link_blames_source(wire::mirror_cause cause) noexcept {
+bool blames_source(wire::mirror_cause cause) noexcept {
   using wire::mirror_cause;
   return cause != mirror_cause::none && cause != mirror_cause::local_failure &&
          cause != mirror_cause::disk_full;
@@ -19,11 +19,11 @@ bool link_blames_source(wire::mirror_cause cause) noexcept {
 
 wire::mirror_link_facts link_facts_of(const link_results& results) {
   auto facts = results.groups;
-  if (results.catalog.trouble.is_set())
-    facts.trouble = results.catalog.trouble;
-  if (facts.trouble.is_set()) // A source that fails the link fails its groups too.
+  if (results.catalog.error.is_set())
+    facts.error = results.catalog.error;
+  if (facts.error.is_set()) // A source that fails the link fails its groups too.
     std::erase_if(facts.notes, [&](const wire::mirror_note& each) {
-      return each.subject == "groups" && each.trouble.cause == facts.trouble.cause;
+      return each.subject == "groups" && each.error.cause == facts.error.cause;
     });
   facts.topics_ms = results.catalog.topics_ms;
   facts.access_ms = results.catalog.access_ms;
@@ -55,7 +55,7 @@ class link_reporter {
     }
     show(counted, made);
     log_source(results, counted.leads_meta);
-    if (thread_.site().report(made))
+    if (thread_.target().report(made))
       return is_final;
     for (const auto& name : made.refused_names)
       link_.board->note_refused_name(link_.name, name);
@@ -69,7 +69,7 @@ class link_reporter {
     std::map<std::string_view, std::vector<wire::mirror_progress>> progress;
     for (const auto& each : results.logs)
       progress[each.topic].push_back(each.progress);
-    const auto tables = thread_.site().tables();
+    const auto tables = thread_.target().tables();
     bool is_final = true;
     for (const auto& [name, row] : tables->table.topics()) {
       if (row->link != link_.name || row->deleted)
@@ -101,20 +101,20 @@ class link_reporter {
 
   // Logs one line when the source begins to fail, and one when it has recovered.
   void log_source(const link_results& results, bool leads_meta) {
-    const wire::mirror_trouble* trouble = nullptr;
-    if (leads_meta && link_blames_source(results.catalog.trouble.cause))
-      trouble = &results.catalog.trouble;
+    const wire::mirror_error* error = nullptr;
+    if (leads_meta && blames_source(results.catalog.error.cause))
+      error = &results.catalog.error;
     for (const auto& each : results.logs)
-      if (trouble == nullptr && link_blames_source(each.progress.trouble.cause))
-        trouble = &each.progress.trouble;
-    if (trouble != nullptr && !source_fails_)
+      if (error == nullptr && blames_source(each.progress.error.cause))
+        error = &each.progress.error;
+    if (error != nullptr && !source_fails_)
       runtime::log(runtime::log_level::warning, "mirror_source_failed",
                    {{"link", link_.name},
-                    {"cause", wire::to_text(trouble->cause)},
-                    {"detail", trouble->detail}});
-    if (trouble == nullptr && source_fails_)
+                    {"cause", wire::to_text(error->cause)},
+                    {"detail", error->detail}});
+    if (error == nullptr && source_fails_)
       runtime::log(runtime::log_level::info, "mirror_source_recovered", {{"link", link_.name}});
-    source_fails_ = trouble != nullptr;
+    source_fails_ = error != nullptr;
   }
 
   link_thread& thread_;
@@ -129,8 +129,8 @@ void report_for_link(link_thread& thread, link_shared& link) {
   link_reporter reporter{thread, link};
   while (!thread.is_stopped()) {
     const auto rest_ns = reporter.report() ? s_in_ns : 100 * ms_in_ns;
-    thread.rest_until(thread.site().steady_ns() + rest_ns);
+    thread.rest_until(thread.target().steady_ns() + rest_ns);
   }
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

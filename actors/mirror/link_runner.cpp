@@ -4,11 +4,11 @@
 #include <set>
 #include <utility>
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
-bool link_threads_have_ended(const std::vector<std::unique_ptr<link_thread>>& threads) noexcept {
+bool have_all_ended(const std::vector<std::unique_ptr<link_thread>>& threads) noexcept {
   return std::ranges::all_of(threads, [](const auto& each) { return each->has_ended(); });
 }
 
@@ -30,7 +30,7 @@ void link_runner::run(bool leads_meta) {
   if (!leads_meta)
     for (const auto& each : of_leader_)
       each->stop();
-  if (link_threads_have_ended(of_leader_))
+  if (have_all_ended(of_leader_))
     of_leader_.clear();
   if (leads_meta && of_leader_.empty())
     start_for_leader();
@@ -50,7 +50,7 @@ void link_runner::start_for_node() {
 }
 
 void link_runner::start_for_leader() {
-  using cluster::takeover_part;
+  using cluster::mirror::takeover_part;
   {
     const std::lock_guard lock{shared_.guard};
     shared_.results = {.logs = std::move(shared_.results.logs)};
@@ -67,7 +67,7 @@ void link_runner::start_for_leader() {
   start(&return_for_link);
 }
 
-void link_runner::set_forwarded(const cluster::mirror_tables& tables, bool tables_current) {
+void link_runner::set_forwarded(const cluster::mirror::mirror_tables& tables, bool tables_current) {
   if (shared_.forwarder == nullptr)
     return;
   std::set<std::string, std::less<>> topics;
@@ -107,7 +107,7 @@ bool link_runner::serves(const wire::mirror_link& link) const noexcept {
 }
 
 bool link_runner::has_ended() const noexcept {
-  return link_threads_have_ended(of_node_) && link_threads_have_ended(of_leader_);
+  return have_all_ended(of_node_) && have_all_ended(of_leader_);
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

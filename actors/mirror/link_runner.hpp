@@ -7,7 +7,7 @@
 
 #include "actors/mirror/link_work.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 class link_runner {
  public:
@@ -22,7 +22,7 @@ class link_runner {
   /// `__meta`. Throws std::system_error if a thread cannot be started.
   void run(bool leads_meta);
   /// Lets the forwarder take the batches of the topics that are `forwarding`, and of no others.
-  void set_forwarded(const cluster::mirror_tables& tables, bool tables_current);
+  void set_forwarded(const cluster::mirror::mirror_tables& tables, bool tables_current);
   /// Makes the threads look at the tables now.
   void nudge() noexcept;
   void refresh() noexcept;
@@ -45,4 +45,4 @@ class link_runner {
   bool is_stopped_ = false;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -7,12 +7,12 @@
 
 #include "actors/net/own_node.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
 /// The limit is longer than the five seconds for which a log holds a request.
-constexpr std::chrono::milliseconds link_patience{15'000};
+constexpr std::chrono::milliseconds link_timeout{15'000};
 
 // A client::wakeup ends the process if it gets no descriptor, so the check comes before it.
 const link_means& link_checked(const link_means& means) {
@@ -23,7 +23,7 @@ const link_means& link_checked(const link_means& means) {
 }
 
 client::connection_options link_options(client::dialer dial, const std::atomic<bool>& stopped) {
-  auto options = to_own_node(std::move(dial), link_patience);
+  auto options = to_own_node(std::move(dial), link_timeout);
   options.until = client::deadline::never().or_when(stopped);
   return options;
 }
@@ -35,7 +35,7 @@ link_thread::link_thread(const wire::mirror_link& link, const link_means& means)
                                            means.source.credentials_dir, means.source.timeout,
                                            means.source.has_targets},
       source_(make_kafka_source(link, means_)),
-      site_(means.node, *means.view, link_options(ending_with_thread(means.inner), stopped_)) {}
+      target_(means.node, *means.view, link_options(ending_with_thread(means.inner), stopped_)) {}
 
 link_thread::~link_thread() {
   stop();
@@ -83,4 +83,4 @@ void link_thread::rest_until(std::uint64_t steady_ns) {
   is_nudged_ = false;
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

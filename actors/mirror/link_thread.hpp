@@ -1,5 +1,5 @@
-// Each thread of a link has its own source and site. The mirror actor owns it, and never waits for
-// it: the actor stops the thread, and destroys the object once the thread has ended.
+// Each thread of a link has its own source and target. The mirror actor owns it, and never waits
+// for it: the actor stops the thread, and destroys the object once the thread has ended.
 #pragma once
 
 #include <atomic>
@@ -12,10 +12,10 @@
 
 #include "actors/mirror/kafka_source.hpp"
 #include "actors/mirror/link_view.hpp"
-#include "actors/mirror/own_site.hpp"
+#include "actors/mirror/local_target.hpp"
 #include "client/net/wakeup.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 /// All threads of a node share these means, which outlive them.
 struct link_means {
@@ -49,8 +49,8 @@ class link_thread {
 
   // Only the thread itself calls the following functions.
   void rest_until(std::uint64_t steady_ns);
-  [[nodiscard]] cluster::mirror_source& source() noexcept { return *source_; }
-  [[nodiscard]] own_site& site() noexcept { return site_; }
+  [[nodiscard]] cluster::mirror::source_cluster& source() noexcept { return *source_; }
+  [[nodiscard]] local_target& target() noexcept { return target_; }
 
  private:
   [[nodiscard]] client::dialer ending_with_thread(client::dialer dial);
@@ -63,9 +63,9 @@ class link_thread {
   std::condition_variable nudged_;
   bool is_nudged_ = false;
   source_means means_;
-  std::unique_ptr<cluster::mirror_source> source_;
-  own_site site_;
+  std::unique_ptr<cluster::mirror::source_cluster> source_;
+  local_target target_;
   std::thread thread_;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "actors/messages/mirror_messages.hpp"
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 class link_view {
  public:
-  void set(std::shared_ptr<const cluster::mirror_tables> tables) {
+  void set(std::shared_ptr<const cluster::mirror::mirror_tables> tables) {
     const std::lock_guard lock{guard_};
     tables_ = std::move(tables);
   }
@@ -23,7 +23,7 @@ class link_view {
     duties_ = std::move(shared);
   }
   /// The result is never null.
-  [[nodiscard]] std::shared_ptr<const cluster::mirror_tables> tables() const {
+  [[nodiscard]] std::shared_ptr<const cluster::mirror::mirror_tables> tables() const {
     const std::lock_guard lock{guard_};
     return tables_;
   }
@@ -35,9 +35,9 @@ class link_view {
 
  private:
   mutable std::mutex guard_;
-  std::shared_ptr<const cluster::mirror_tables> tables_ =
-      std::make_shared<const cluster::mirror_tables>();
+  std::shared_ptr<const cluster::mirror::mirror_tables> tables_ =
+      std::make_shared<const cluster::mirror::mirror_tables>();
   std::shared_ptr<const mirror_duties> duties_ = std::make_shared<const mirror_duties>();
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

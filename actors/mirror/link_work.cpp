@@ -4,22 +4,22 @@
 #include <map>
 #include <utility>
 
-#include "cluster/mirror/catalog_course.hpp"
-#include "cluster/mirror/group_course.hpp"
-#include "cluster/mirror/return_course.hpp"
+#include "cluster/mirror/catalog_task.hpp"
+#include "cluster/mirror/group_task.hpp"
+#include "cluster/mirror/return_task.hpp"
 #include "runtime/log.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
-void link_log_event(const std::string& link, const cluster::fetch_event& event) {
-  if (event.trouble.is_set())
+void log_fetch_event(const std::string& link, const cluster::mirror::fetch_event& event) {
+  if (event.error.is_set())
     return runtime::log(runtime::log_level::error, "mirror_topic_stopped",
                         {{"link", link},
                          {"topic", event.topic},
-                         {"cause", wire::to_text(event.trouble.cause)},
-                         {"detail", event.trouble.detail}});
+                         {"cause", wire::to_text(event.error.cause)},
+                         {"detail", event.error.detail}});
   runtime::log(runtime::log_level::warning, "mirror_gap_stored",
                {{"link", link},
                 {"topic", event.topic},
@@ -29,8 +29,9 @@ void link_log_event(const std::string& link, const cluster::fetch_event& event) 
 }
 
 // Shows the fetcher's progress to ListOffsets, the metrics and the thread that reports.
-void link_publish(link_shared& link, std::vector<cluster::fetched_log> logs,
-                  const cluster::fetch_totals& before, const cluster::fetch_totals& now) {
+void publish_progress(link_shared& link, std::vector<cluster::mirror::fetched_log> logs,
+                      const cluster::mirror::fetch_totals& before,
+                      const cluster::mirror::fetch_totals& now) {
   std::map<log_id, mirror_board::log_progress> progress;
   std::optional<std::uint64_t> oldest_ns;
   std::uint64_t lag = 0;
@@ -60,15 +61,15 @@ class link_users {
   void refresh() noexcept { due_ns_ = 0; }
 
   void step(link_thread& thread, const wire::mirror_link& link) {
-    auto& site = thread.site();
-    if (link.revision == revision_ && site.steady_ns() < due_ns_)
+    auto& target = thread.target();
+    if (link.revision == revision_ && target.steady_ns() < due_ns_)
       return;
     revision_ = link.revision;
-    const auto began_ms = site.wall_ms();
-    copied_ = copy_users(link, thread.means(), site, site.admin());
+    const auto began_ms = target.wall_ms();
+    copied_ = copy_users(link, thread.means(), target, target.admin());
     if (copied_)
       copied_ms_ = began_ms;
-    due_ns_ = site.steady_ns() + (copied_ ? 30 : 5) * s_in_ns;
+    due_ns_ = target.steady_ns() + (copied_ ? 30 : 5) * s_in_ns;
   }
 
   void describe(wire::mirror_link_facts& facts) const {
@@ -76,14 +77,14 @@ class link_users {
     if (copied_)
       facts.notes.insert(facts.notes.end(), copied_->begin(), copied_->end());
     else
-      facts.notes.insert(facts.notes.begin(), {.subject = "users", .trouble = copied_.error()});
+      facts.notes.insert(facts.notes.begin(), {.subject = "users", .error = copied_.error()});
   }
 
  private:
   std::uint64_t revision_ = 0;
   std::uint64_t due_ns_ = 0;
   std::int64_t copied_ms_ = 0;
-  cluster::mirror_result<std::vector<wire::mirror_note>> copied_;
+  cluster::mirror::call_result<std::vector<wire::mirror_note>> copied_;
 };
 
 } // namespace
@@ -92,41 +93,41 @@ void fetch_for_link(link_thread& thread, link_shared& link) {
   // An idle copy is up to twice the wait old, and ListOffsets waits as long.
   constexpr std::uint32_t source_wait_ms = 250;
   constexpr std::uint64_t publish_ns = 20 * ms_in_ns;
-  auto& site = thread.site();
-  cluster::fetch_course course{link.name,
-                               thread.source(),
-                               site,
-                               {.wait_ms = source_wait_ms, .bytes = link.means.fetch_bytes}};
-  cluster::fetch_totals shown;
+  auto& target = thread.target();
+  cluster::mirror::fetcher task{link.name,
+                                thread.source(),
+                                target,
+                                {.wait_ms = source_wait_ms, .bytes = link.means.fetch_bytes}};
+  cluster::mirror::fetch_totals shown;
   std::uint64_t shown_ns = 0;
   bool is_shown = false;
   while (!thread.is_stopped()) {
-    course.step(is_shown ? 200 * ms_in_ns : publish_ns);
-    for (const auto& event : course.take_events())
-      link_log_event(link.name, event);
-    is_shown = site.steady_ns() - shown_ns >= publish_ns;
+    task.step(is_shown ? 200 * ms_in_ns : publish_ns);
+    for (const auto& event : task.take_events())
+      log_fetch_event(link.name, event);
+    is_shown = target.steady_ns() - shown_ns >= publish_ns;
     if (!is_shown || thread.is_stopped())
       continue;
-    link_publish(link, course.logs(), shown, course.totals());
-    shown = course.totals();
-    shown_ns = site.steady_ns();
+    publish_progress(link, task.logs(), shown, task.totals());
+    shown = task.totals();
+    shown_ns = target.steady_ns();
   }
-  link_publish(link, {}, shown, course.totals());
+  publish_progress(link, {}, shown, task.totals());
   link.forwarder->stop();
 }
 
 void copy_catalog_for_link(link_thread& thread, link_shared& link) {
-  cluster::catalog_course course{link.name, thread.source(), thread.site()};
+  cluster::mirror::catalog_task task{link.name, thread.source(), thread.target()};
   link_users users;
   while (!thread.is_stopped()) {
     if (link.refresh.exchange(false)) {
-      course.refresh();
+      task.refresh();
       users.refresh();
     }
-    const auto next_ns = course.step();
+    const auto next_ns = task.step();
     wire::mirror_link_facts facts;
-    course.describe(facts);
-    const auto tables = thread.site().tables();
+    task.describe(facts);
+    const auto tables = thread.target().tables();
     if (const auto* row = tables->table.find_link(link.name); row != nullptr && row->users) {
       users.step(thread, *row);
       users.describe(facts);
@@ -140,11 +141,11 @@ void copy_catalog_for_link(link_thread& thread, link_shared& link) {
 }
 
 void copy_groups_for_link(link_thread& thread, link_shared& link) {
-  cluster::group_course course{link.name, thread.source(), thread.site()};
+  cluster::mirror::group_task task{link.name, thread.source(), thread.target()};
   while (!thread.is_stopped()) {
-    const auto next_ns = course.step();
+    const auto next_ns = task.step();
     wire::mirror_link_facts facts;
-    course.describe(facts);
+    task.describe(facts);
     if (!thread.is_stopped()) {
       const std::lock_guard lock{link.guard};
       link.results.groups = std::move(facts);
@@ -153,25 +154,26 @@ void copy_groups_for_link(link_thread& thread, link_shared& link) {
   }
 }
 
-void take_over_for_link(link_thread& thread, link_shared& link, cluster::takeover_part part) {
-  cluster::takeover_course course{link.name, thread.source(), thread.site(), part};
+void take_over_for_link(link_thread& thread, link_shared& link,
+                        cluster::mirror::takeover_part part) {
+  cluster::mirror::takeover_task task{link.name, thread.source(), thread.target(), part};
   while (!thread.is_stopped()) {
-    const auto next_ns = course.step();
-    for (const auto& topic : course.take_fenced())
+    const auto next_ns = task.step();
+    for (const auto& topic : task.take_fenced())
       runtime::log(runtime::log_level::info, "mirror_fence_created",
                    {{"link", link.name}, {"topic", topic}});
-    if (part != cluster::takeover_part::failovers) {
+    if (part != cluster::mirror::takeover_part::failovers) {
       const std::lock_guard lock{link.guard};
-      link.results.excess = course.excess();
+      link.results.excess = task.excess();
     }
     thread.rest_until(next_ns);
   }
 }
 
 void return_for_link(link_thread& thread, link_shared& link) {
-  cluster::return_course course{link.name, thread.source(), thread.site()};
+  cluster::mirror::return_task task{link.name, thread.source(), thread.target()};
   while (!thread.is_stopped())
-    thread.rest_until(course.step());
+    thread.rest_until(task.step());
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -11,14 +11,14 @@
 #include "actors/mirror/link_thread.hpp"
 #include "actors/mirror/mirror_metrics.hpp"
 #include "actors/mirror/source_forwarder.hpp"
-#include "cluster/mirror/fetch_course.hpp"
-#include "cluster/mirror/takeover_course.hpp"
+#include "cluster/mirror/fetcher.hpp"
+#include "cluster/mirror/takeover_task.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 /// The other threads leave their results here for the thread that reports.
 struct link_results {
-  std::vector<cluster::fetched_log> logs{};
+  std::vector<cluster::mirror::fetched_log> logs{};
   wire::mirror_link_facts catalog{};
   wire::mirror_link_facts groups{};
   std::vector<wire::mirror_excess> excess{};
@@ -44,7 +44,8 @@ void report_for_link(link_thread& thread, link_shared& link);
 // The leader of `__meta` runs these loops.
 void copy_catalog_for_link(link_thread& thread, link_shared& link);
 void copy_groups_for_link(link_thread& thread, link_shared& link);
-void take_over_for_link(link_thread& thread, link_shared& link, cluster::takeover_part part);
+void take_over_for_link(link_thread& thread, link_shared& link,
+                        cluster::mirror::takeover_part part);
 void return_for_link(link_thread& thread, link_shared& link);
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

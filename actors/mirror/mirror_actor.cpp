@@ -10,23 +10,23 @@
 #include "actors/net/own_node.hpp"
 #include "runtime/log.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 /// A thread has ended, or the pause after a failed start has.
 struct mirror_threads_changed {};
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::mirror_threads_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::mirror::mirror_threads_changed)
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 mirror_actor::mirror_actor(caf::actor_config& config, mirror_options options,
                            mirror_metrics& metrics)
     : caf::event_based_actor(config),
       metrics_(metrics), means_{options.node, dial_own_node(std::move(options.networks)),
                                 std::move(options.source), options.fetch_bytes, &view_} {
-  questions_.emplace(means_, [answered = std::move(options.answered)](control_reply reply) {
+  requests_.emplace(means_, [answered = std::move(options.answered)](control_reply reply) {
     if (reply.to.network >= answered.size())
       return;
     const auto& network = answered[reply.to.network];
@@ -55,7 +55,7 @@ caf::behavior mirror_actor::make_behavior() {
       [this](const stop_mirrors& what) {
         is_stopping_ = true;
         stopping_for_ = what.requester;
-        questions_->stop();
+        requests_->stop();
         settle();
       },
   };
@@ -64,18 +64,18 @@ caf::behavior mirror_actor::make_behavior() {
 void mirror_actor::on_exit() {
   for (const auto& [link, runner] : runners_)
     runner->stop();
-  questions_->stop();
+  requests_->stop();
   runners_.clear();
-  questions_.reset();
+  requests_.reset();
   stopping_for_ = nullptr;
   means_ = {};
 }
 
 void mirror_actor::settle() {
-  questions_->advance();
+  requests_->advance();
   if (seen_ != nullptr)
     run_links();
-  if (stopping_for_ && runners_.empty() && questions_->is_idle())
+  if (stopping_for_ && runners_.empty() && requests_->is_idle())
     send(std::exchange(stopping_for_, caf::actor{}), mirrors_stopped{});
 }
 
@@ -133,29 +133,29 @@ void mirror_actor::take_question(const control_request& request) {
   const auto& from = request.from;
   auto asked = wire::decode_ask_mirror(request.payload);
   if (!asked)
-    return questions_->refuse(from, asked.error().code, "the question cannot be decoded");
+    return requests_->refuse(from, asked.error().code, "the question cannot be decoded");
   if (is_stopping_)
-    return questions_->refuse(from, errc::forward_failed, "the node is stopping; try again");
+    return requests_->refuse(from, errc::forward_failed, "the node is stopping; try again");
   if (asked->question == mirror_question::survey) {
     if (!asked->link.credentials.empty() && !wire::valid_mirror_name(asked->link.credentials))
-      return questions_->refuse(from, errc::invalid_name,
-                                "a name of credentials has 1 to 64 of A-Z a-z 0-9 - _");
-    return questions_->ask(from, std::move(*asked));
+      return requests_->refuse(from, errc::invalid_name,
+                               "a name of credentials has 1 to 64 of A-Z a-z 0-9 - _");
+    return requests_->ask(from, std::move(*asked));
   }
 
-  // Every other question goes to the stored addresses, whatever the request names.
+  // Every other request goes to the stored addresses, whatever the request names.
   const auto tables = view_.tables();
   const auto* link = tables->table.find_link(asked->link.name);
   if (link == nullptr)
-    return questions_->refuse(from, errc::unknown_member,
-                              "there is no link " + in_quotes(asked->link.name));
+    return requests_->refuse(from, errc::unknown_member,
+                             "there is no link " + in_quotes(asked->link.name));
   if (asked->question != mirror_question::refresh) {
     asked->link = *link;
-    return questions_->ask(from, std::move(*asked));
+    return requests_->ask(from, std::move(*asked));
   }
   if (const auto runner = runners_.find(link->name); runner != runners_.end())
     runner->second->refresh();
-  questions_->answer(from, as_bytes(wire::encode(wire::mirror_survey{})));
+  requests_->answer(from, as_bytes(wire::encode(wire::mirror_survey{})));
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

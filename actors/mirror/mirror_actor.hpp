@@ -1,5 +1,5 @@
 // The mirror actor starts and stops the threads of the links, as the tables and this node's duties
-// say, and takes the questions of AskMirror. A node has one such actor, on the default workers.
+// say, and takes the requests of AskMirror. A node has one such actor, on the default workers.
 #pragma once
 
 #include <map>
@@ -12,10 +12,10 @@
 
 #include "actors/messages/control_request.hpp"
 #include "actors/messages/mirror_messages.hpp"
-#include "actors/mirror/link_questions.hpp"
+#include "actors/mirror/link_requests.hpp"
 #include "actors/mirror/link_runner.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 struct mirror_options {
   node_id node{};
@@ -44,11 +44,11 @@ class mirror_actor final : public caf::event_based_actor {
   link_view view_;
   link_means means_;
   std::shared_ptr<const mirror_view> seen_;
-  std::optional<link_questions> questions_;
+  std::optional<link_requests> requests_;
   std::map<std::string, std::unique_ptr<link_runner>> runners_;
   std::uint64_t retry_ns_ = 0; ///< A thread could not be started, so none is before this time.
   bool is_stopping_ = false;
   caf::actor stopping_for_;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -7,7 +7,7 @@
 #include "runtime/types.hpp"
 #include "wire/mirror_rows.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
@@ -91,4 +91,4 @@ std::string mirror_metrics::text(std::uint64_t now_ns) const {
   return out;
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 struct mirror_figures {
   /// The oldest partition that this node fetches was complete at this steady time.
@@ -39,4 +39,4 @@ class mirror_metrics {
   std::map<std::string, mirror_figures> links_;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -3,7 +3,7 @@
 
 #include "actors/mirror/source_calls.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
@@ -23,8 +23,8 @@ std::optional<std::string_view> filter_text(const std::optional<std::string>& te
 
 } // namespace
 
-mirror_result<std::vector<wire::acl>> read_acls(session& source, const wire::acl_filter& filter,
-                                                std::int32_t broker) {
+call_result<std::vector<wire::acl>> read_acls(session& source, const wire::acl_filter& filter,
+                                              std::int32_t broker) {
   const auto asked = exchange_of(protocol::describe_acls_request{
       acl_number(filter.resource), filter_text(filter.name), acl_number(filter.pattern),
       filter_text(filter.principal), filter_text(filter.host), acl_number(filter.operation),
@@ -45,7 +45,7 @@ mirror_result<std::vector<wire::acl>> read_acls(session& source, const wire::acl
       bytes += sizeof(wire::acl) + resource.resource_name.size() + each.principal.size() +
                each.host.size();
       if (bytes > source_acl_bytes_max)
-        return troubled(mirror_cause::bad_answer, "the source has more than 64 MiB of ACLs");
+        return failed_with(mirror_cause::bad_answer, "the source has more than 64 MiB of ACLs");
       wire::acl entry{wire::from_kafka_number<wire::acl_resource>(resource.resource_type),
                       wire::from_kafka_number<wire::acl_pattern>(resource.pattern_type),
                       std::string{resource.resource_name},
@@ -59,7 +59,7 @@ mirror_result<std::vector<wire::acl>> read_acls(session& source, const wire::acl
   return found;
 }
 
-mirror_result<> send_create_acls(session& source, std::span<const wire::acl> acls) {
+call_result<> send_create_acls(session& source, std::span<const wire::acl> acls) {
   while (!acls.empty()) {
     const auto some = acls.first(std::min(acls.size(), acls_in_request_max));
     acls = acls.subspan(some.size());
@@ -82,7 +82,7 @@ mirror_result<> send_create_acls(session& source, std::span<const wire::acl> acl
   return {};
 }
 
-mirror_result<> send_delete_acls(session& source, std::span<const wire::acl> acls) {
+call_result<> send_delete_acls(session& source, std::span<const wire::acl> acls) {
   while (!acls.empty()) {
     const auto some = acls.first(std::min(acls.size(), acls_in_request_max));
     acls = acls.subspan(some.size());
@@ -109,4 +109,4 @@ mirror_result<> send_delete_acls(session& source, std::span<const wire::acl> acl
   return {};
 }
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

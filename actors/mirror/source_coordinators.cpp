@@ -6,7 +6,7 @@
 #include "wire/control.hpp"
 #include "wire/kafka/error_code.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
@@ -35,18 +35,18 @@ std::vector<std::string_view> keys_of(const share& part, std::span<const std::st
 template <class Element, class Take>
 void match_keys(const share& part, std::span<const std::string> keys,
                 const std::vector<Element>& elements, std::string_view Element::*key, Take take) {
-  std::map<std::string_view, const Element*> told;
+  std::map<std::string_view, const Element*> reported;
   for (const auto& each : elements)
-    told.emplace(each.*key, &each);
+    reported.emplace(each.*key, &each);
   for (const auto place : part.places)
-    if (const auto found = told.find(keys[place]); found != told.end())
+    if (const auto found = reported.find(keys[place]); found != reported.end())
       take(place, *found->second);
 }
 
 /// Sends the request to each broker, and passes each response to `take(broker, response)`.
 template <class Response, class Request, class Take>
-mirror_result<> ask_all_brokers(session& source, const Request& request, std::string_view what,
-                                Take take) {
+call_result<> ask_all_brokers(session& source, const Request& request, std::string_view what,
+                              Take take) {
   const auto brokers = source.brokers();
   if (!brokers)
     return tl::unexpected{brokers.error()};
@@ -67,7 +67,7 @@ mirror_result<> ask_all_brokers(session& source, const Request& request, std::st
 /// Only ListGroups tells this client whether a group of Kafka Streams' own protocol has members.
 void count_streams_groups(session& source, std::span<const std::string> names,
                           std::span<const std::int32_t> brokers,
-                          mirror_results<std::uint32_t>& results) {
+                          call_results<std::uint32_t>& results) {
   auto with_types = protocol::list_groups_request::api;
   with_types.oldest = 5;
   if (!source.pool().offers(with_types))
@@ -96,7 +96,7 @@ void count_streams_groups(session& source, std::span<const std::string> names,
 /// Counts the members under the protocol of KIP-848. Sets `brokers` to -1 where it finds the group.
 void count_consumer_groups(session& source, std::span<const std::string> names,
                            std::vector<std::int32_t>& brokers,
-                           mirror_results<std::uint32_t>& results) {
+                           call_results<std::uint32_t>& results) {
   if (!source.pool().offers(protocol::consumer_group_describe_request::api))
     return;
   using described = protocol::consumer_group_describe_response::described_group;
@@ -129,7 +129,7 @@ void count_consumer_groups(session& source, std::span<const std::string> names,
 }
 
 template <class Topic>
-mirror_result<std::vector<wire::mirror_offset>>
+call_result<std::vector<wire::mirror_offset>>
 offsets_in(const std::string& group, std::int16_t code, const std::vector<Topic>& topics,
            std::size_t& bytes) {
   std::vector<wire::mirror_offset> found;
@@ -154,8 +154,8 @@ offsets_in(const std::string& group, std::int16_t code, const std::vector<Topic>
       if (each.partition_index < 0 || bytes > coordinators_bytes_max)
         return unanswered("OffsetFetch of " + group);
       if (metadata.size() > source_metadata_bytes_max)
-        return troubled(mirror_cause::bad_answer,
-                        "an offset of " + group + " has more than 4,096 bytes of metadata");
+        return failed_with(mirror_cause::bad_answer,
+                           "an offset of " + group + " has more than 4,096 bytes of metadata");
       found.push_back({group, std::string{topic.name},
                        static_cast<std::uint32_t>(each.partition_index), each.committed_offset,
                        std::string{metadata}});
@@ -164,10 +164,10 @@ offsets_in(const std::string& group, std::int16_t code, const std::vector<Topic>
   return found;
 }
 
-mirror_result<> describe_listed(session& source, std::int32_t broker,
-                                const std::set<std::string_view>& ids,
-                                std::vector<cluster::source_transaction>& found,
-                                std::size_t& bytes) {
+call_result<> describe_listed(session& source, std::int32_t broker,
+                              const std::set<std::string_view>& ids,
+                              std::vector<cluster::mirror::source_transaction>& found,
+                              std::size_t& bytes) {
   const auto asked = exchange_of(protocol::describe_transactions_request{{ids.begin(), ids.end()}});
   source.ask(broker, asked);
   const auto response =
@@ -197,14 +197,14 @@ mirror_result<> describe_listed(session& source, std::int32_t broker,
 
 } // namespace
 
-mirror_results<std::int32_t> coordinators::look_up(std::span<const std::string> keys,
-                                                   std::int8_t key_type) {
-  mirror_results<std::int32_t> results(keys.size(), unanswered("FindCoordinator"));
-  const auto take = [&](std::size_t place, const auto& told) {
-    if (told.error_code != 0)
-      results[place] = refused_with(told.error_code, "FindCoordinator of " + keys[place]);
-    else if (source_.add_broker(told.node_id, told.host, told.port))
-      results[place] = told.node_id;
+call_results<std::int32_t> coordinators::look_up(std::span<const std::string> keys,
+                                                 std::int8_t key_type) {
+  call_results<std::int32_t> results(keys.size(), unanswered("FindCoordinator"));
+  const auto take = [&](std::size_t place, const auto& reported) {
+    if (reported.error_code != 0)
+      results[place] = refused_with(reported.error_code, "FindCoordinator of " + keys[place]);
+    else if (source_.add_broker(reported.node_id, reported.host, reported.port))
+      results[place] = reported.node_id;
   };
   auto batched = protocol::find_coordinator_request::api;
   batched.oldest = 4;
@@ -235,7 +235,7 @@ mirror_results<std::int32_t> coordinators::look_up(std::span<const std::string> 
 
 template <class T>
 std::vector<std::int32_t> coordinators::of_groups(std::span<const std::string> names,
-                                                  mirror_results<T>& results) {
+                                                  call_results<T>& results) {
   if (known_.size() > known_coordinators_max)
     known_.clear();
   std::vector<std::int32_t> brokers(names.size(), any_broker);
@@ -243,7 +243,7 @@ std::vector<std::int32_t> coordinators::of_groups(std::span<const std::string> n
   std::vector<std::size_t> places;
   for (std::size_t place = 0; place < names.size(); ++place) {
     if (names[place].size() > source_group_bytes_max) {
-      results[place] = troubled(mirror_cause::bad_answer, "a group's name has over 255 bytes");
+      results[place] = failed_with(mirror_cause::bad_answer, "a group's name has over 255 bytes");
     } else if (const auto found = known_.find(names[place]); found != known_.end()) {
       brokers[place] = found->second;
     } else {
@@ -263,24 +263,24 @@ std::vector<std::int32_t> coordinators::of_groups(std::span<const std::string> n
 
 template <class T>
 void coordinators::forget_failed(std::span<const std::string> names,
-                                 const mirror_results<T>& results) {
+                                 const call_results<T>& results) {
   for (std::size_t place = 0; place < names.size(); ++place)
     if (!results[place])
       known_.erase(names[place]);
 }
 
-mirror_result<std::vector<std::string>> coordinators::groups() {
+call_result<std::vector<std::string>> coordinators::groups() {
   std::set<std::string> names;
   const auto listed = ask_all_brokers<protocol::list_groups_response>(
       source_, protocol::list_groups_request{}, "ListGroups",
-      [&](std::int32_t, const protocol::list_groups_response& response) -> mirror_result<> {
+      [&](std::int32_t, const protocol::list_groups_response& response) -> call_result<> {
         // A name that is too long stays so, because the callers report the names that are invalid.
         for (const auto& each : response.groups)
           if (!each.group_id.empty() && each.protocol_type != "share" &&
               each.protocol_type != "connect")
             names.emplace(each.group_id.substr(0, source_group_bytes_max + 1));
         if (names.size() > listed_elements_max)
-          return troubled(mirror_cause::bad_answer, "the source lists over 1,000,000 groups");
+          return failed_with(mirror_cause::bad_answer, "the source lists over 1,000,000 groups");
         return {};
       });
   if (!listed)
@@ -288,8 +288,8 @@ mirror_result<std::vector<std::string>> coordinators::groups() {
   return std::vector<std::string>{names.begin(), names.end()};
 }
 
-mirror_results<std::uint32_t> coordinators::members(std::span<const std::string> names) {
-  mirror_results<std::uint32_t> results(names.size(), unanswered("DescribeGroups"));
+call_results<std::uint32_t> coordinators::members(std::span<const std::string> names) {
+  call_results<std::uint32_t> results(names.size(), unanswered("DescribeGroups"));
   const auto brokers = of_groups(names, results);
   // DescribeGroups calls a group dead that has another protocol than the classic one.
   std::vector<std::int32_t> of_dead(names.size(), any_broker);
@@ -320,9 +320,9 @@ mirror_results<std::uint32_t> coordinators::members(std::span<const std::string>
   return results;
 }
 
-mirror_results<std::vector<wire::mirror_offset>>
+call_results<std::vector<wire::mirror_offset>>
 coordinators::group_offsets(std::span<const std::string> names) {
-  mirror_results<std::vector<wire::mirror_offset>> results(names.size(), unanswered("OffsetFetch"));
+  call_results<std::vector<wire::mirror_offset>> results(names.size(), unanswered("OffsetFetch"));
   const auto brokers = of_groups(names, results);
   auto batched = protocol::offset_fetch_request::api;
   batched.oldest = 8;
@@ -353,7 +353,7 @@ coordinators::group_offsets(std::span<const std::string> names) {
   return results;
 }
 
-mirror_result<> coordinators::commit(std::span<const wire::mirror_offset> offsets) {
+call_result<> coordinators::commit(std::span<const wire::mirror_offset> offsets) {
   if (offsets.empty())
     return {};
   const auto& group = offsets.front().group;
@@ -387,11 +387,11 @@ mirror_result<> coordinators::commit(std::span<const wire::mirror_offset> offset
   return {};
 }
 
-mirror_result<std::vector<cluster::source_transaction>> coordinators::transactions() {
-  std::vector<cluster::source_transaction> found;
+call_result<std::vector<cluster::mirror::source_transaction>> coordinators::transactions() {
+  std::vector<cluster::mirror::source_transaction> found;
   std::size_t bytes = 0;
   const auto describe = [&](std::int32_t broker,
-                            const protocol::list_transactions_response& listed) -> mirror_result<> {
+                            const protocol::list_transactions_response& listed) -> call_result<> {
     std::set<std::string_view> ids;
     for (const auto& each : listed.transaction_states) {
       ids.insert(each.transactional_id);
@@ -407,13 +407,13 @@ mirror_result<std::vector<cluster::source_transaction>> coordinators::transactio
       !done)
     return tl::unexpected{done.error()};
   // Two brokers may list an id while its coordinator changes.
-  std::ranges::stable_sort(found, {}, &cluster::source_transaction::id);
-  const auto repeated = std::ranges::unique(found, {}, &cluster::source_transaction::id);
+  std::ranges::stable_sort(found, {}, &cluster::mirror::source_transaction::id);
+  const auto repeated = std::ranges::unique(found, {}, &cluster::mirror::source_transaction::id);
   found.erase(repeated.begin(), repeated.end());
   return found;
 }
 
-mirror_result<> coordinators::abort_transaction(const std::string& id) {
+call_result<> coordinators::abort_transaction(const std::string& id) {
   const auto broker = look_up({&id, 1}, transaction_key).front();
   if (!broker)
     return tl::unexpected{broker.error()};
@@ -430,4 +430,4 @@ mirror_result<> coordinators::abort_transaction(const std::string& id) {
   return {};
 }
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

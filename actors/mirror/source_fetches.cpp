@@ -5,7 +5,7 @@
 
 #include "wire/kafka/error_code.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
@@ -76,39 +76,41 @@ protocol::fetch_response read_cut_fetch(protocol::reader io) {
   return response;
 }
 
-cluster::source_records records_of(cluster::source_offset asked, const fetched_partition& told) {
-  cluster::source_records found{.asked = std::move(asked),
-                                .error = told.error_code,
-                                .start = std::max<std::int64_t>(told.log_start_offset, -1),
-                                .stable = std::max<std::int64_t>(told.last_stable_offset, -1),
-                                .watermark = std::max<std::int64_t>(told.high_watermark, -1)};
+cluster::mirror::source_records records_of(cluster::mirror::source_offset asked,
+                                           const fetched_partition& reported) {
+  cluster::mirror::source_records found{
+      .asked = std::move(asked),
+      .error = reported.error_code,
+      .start = std::max<std::int64_t>(reported.log_start_offset, -1),
+      .stable = std::max<std::int64_t>(reported.last_stable_offset, -1),
+      .watermark = std::max<std::int64_t>(reported.high_watermark, -1)};
   if (found.error == 0 && found.watermark < 0)
     found.error = static_cast<std::int16_t>(protocol::error_code::unknown_server_error);
   if (found.error != 0)
     return found;
-  if (told.aborted_transactions)
-    for (const auto& each : *told.aborted_transactions)
+  if (reported.aborted_transactions)
+    for (const auto& each : *reported.aborted_transactions)
       found.aborted.push_back({each.producer_id, each.first_offset});
-  found.batches = told.records.value_or(byte_view{});
+  found.batches = reported.records.value_or(byte_view{});
   return found;
 }
 
 } // namespace
 
-mirror_result<protocol::fetch_response> decode_fetch(const client::kafka::exchange& asked,
-                                                     std::size_t elements) {
+call_result<protocol::fetch_response> decode_fetch(const client::kafka::exchange& asked,
+                                                   std::size_t elements) {
   if (asked.fault || !asked.response.cut)
     return decoded<protocol::fetch_response>(asked, elements);
   auto response = read_cut_fetch(client::kafka::body_reader(
       asked.response.view(), protocol::fetch_response::api, asked.version, elements));
   if (std::ranges::all_of(response.responses,
                           [](const auto& topic) { return topic.partitions.empty(); }))
-    return troubled(mirror_cause::bad_answer, "the source's answer to Fetch is far too long");
+    return failed_with(mirror_cause::bad_answer, "the source's answer to Fetch is far too long");
   return response;
 }
 
-void fetches::start(std::int32_t broker, std::span<const cluster::source_offset> from,
-                    const cluster::source_fetch_limits& limits) {
+void fetches::start(std::int32_t broker, std::span<const cluster::mirror::source_offset> from,
+                    const cluster::mirror::source_fetch_limits& limits) {
   under_way fetch{broker, std::make_unique<std::vector<wanted_topic>>()};
   auto& topics = *fetch.topics;
   protocol::fetch_request request{.max_wait_ms = fetch_limit(limits.wait_ms),
@@ -156,8 +158,8 @@ bool fetches::has_ended() const noexcept {
   return std::ranges::any_of(under_way_, [](const under_way& each) { return each.asked->done; });
 }
 
-mirror_result<> fetches::take_partitions(under_way& fetch, const protocol::fetch_response& response,
-                                         std::vector<cluster::source_records>& to) {
+call_result<> fetches::take_partitions(under_way& fetch, const protocol::fetch_response& response,
+                                       std::vector<cluster::mirror::source_records>& to) {
   if (response.error_code != 0)
     return refused_with(response.error_code, "Fetch");
   const bool by_id = fetch.asked->version >= first_fetch_by_id;
@@ -168,9 +170,10 @@ mirror_result<> fetches::take_partitions(under_way& fetch, const protocol::fetch
     const auto found = wanted.find(by_id ? as_text(topic.topic_id) : topic.topic);
     for (const auto& each : topic.partitions) {
       if (found == wanted.end() || !found->second->offsets.contains(each.partition_index))
-        return troubled(mirror_cause::bad_answer,
-                        "the source's answer to Fetch has a partition twice, or one that was not "
-                        "asked for");
+        return failed_with(
+            mirror_cause::bad_answer,
+            "the source's answer to Fetch has a partition twice, or one that was not "
+            "asked for");
       const auto offset = found->second->offsets.extract(each.partition_index).mapped();
       to.push_back(records_of(
           {{found->second->name, static_cast<std::uint32_t>(each.partition_index)}, offset}, each));
@@ -179,8 +182,8 @@ mirror_result<> fetches::take_partitions(under_way& fetch, const protocol::fetch
   return {};
 }
 
-std::vector<cluster::source_fetched> fetches::take() {
-  std::vector<cluster::source_fetched> ended;
+std::vector<cluster::mirror::source_fetched> fetches::take() {
+  std::vector<cluster::mirror::source_fetched> ended;
   for (auto& fetch : under_way_) {
     if (!fetch.asked->done)
       continue;
@@ -197,7 +200,7 @@ std::vector<cluster::source_fetched> fetches::take() {
       return take_partitions(fetch, response, to.partitions);
     });
     if (!taken) {
-      to.trouble = taken.error();
+      to.error = taken.error();
       to.partitions.clear();
     }
   }
@@ -205,4 +208,4 @@ std::vector<cluster::source_fetched> fetches::take() {
   return ended;
 }
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

@@ -8,22 +8,22 @@
 
 #include "actors/mirror/source_session.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 /// Decodes a response of Fetch. If it was cut at its bound, the result ends with the partition in
 /// which the cut lies, and that partition has the front of its records.
-[[nodiscard]] mirror_result<protocol::fetch_response>
+[[nodiscard]] call_result<protocol::fetch_response>
 decode_fetch(const client::kafka::exchange& asked, std::size_t elements = listed_elements_max);
 
 class fetches {
  public:
   explicit fetches(session& source) : source_(source) {}
 
-  void start(std::int32_t broker, std::span<const cluster::source_offset> from,
-             const cluster::source_fetch_limits& limits);
+  void start(std::int32_t broker, std::span<const cluster::mirror::source_offset> from,
+             const cluster::mirror::source_fetch_limits& limits);
   [[nodiscard]] bool has_ended() const noexcept;
   /// Returns the fetches that have ended. Their bytes live until the next release().
-  [[nodiscard]] std::vector<cluster::source_fetched> take();
+  [[nodiscard]] std::vector<cluster::mirror::source_fetched> take();
   void release() noexcept { taken_.clear(); }
 
  private:
@@ -35,12 +35,12 @@ class fetches {
   struct under_way {
     std::int32_t broker = any_broker;
     std::unique_ptr<std::vector<wanted_topic>> topics{}; ///< The request views the names.
-    std::vector<cluster::source_records> unrouted{};
+    std::vector<cluster::mirror::source_records> unrouted{};
     exchange_ptr asked{};
   };
-  [[nodiscard]] static mirror_result<> take_partitions(under_way& fetch,
-                                                       const protocol::fetch_response& response,
-                                                       std::vector<cluster::source_records>& to);
+  [[nodiscard]] static call_result<>
+  take_partitions(under_way& fetch, const protocol::fetch_response& response,
+                  std::vector<cluster::mirror::source_records>& to);
 
   session& source_;
   std::vector<under_way> under_way_;
@@ -49,4 +49,4 @@ class fetches {
   std::map<std::int32_t, std::uint32_t> throttle_ms_;
 };
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

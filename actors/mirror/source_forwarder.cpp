@@ -11,7 +11,7 @@
 #include "runtime/clock.hpp"
 #include "wire/kafka/error_code.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
@@ -26,7 +26,7 @@ constexpr std::uint64_t forwarder_wait_ns = 500 * ms_in_ns;
 constexpr auto forwarder_retry =
     static_cast<std::int16_t>(wire::kafka::error_code::not_enough_replicas);
 
-// These codes judge the batch or its producer, so the client has to see them. Every other code is
+// These codes decide the batch or its producer, so the client has to see them. Every other code is
 // about the way to the source or about the link's rights, and a client must only retry.
 bool forwarder_passes(std::int16_t code) noexcept {
   using wire::kafka::error_code;
@@ -55,7 +55,7 @@ bool forwarder_passes(std::int16_t code) noexcept {
 
 struct source_forwarder::state {
   struct open_batch {
-    cluster::source_partition to;
+    cluster::mirror::source_partition to;
     std::vector<std::byte> bytes;
     std::size_t size = 0;
     completion done;
@@ -64,9 +64,9 @@ struct source_forwarder::state {
   void run();
   void look_up(const std::vector<open_batch>& batches);
   void start(open_batch batch);
-  void finish(const open_batch& batch, cluster::source_produced outcome);
+  void finish(const open_batch& batch, cluster::mirror::source_produced outcome);
 
-  std::unique_ptr<cluster::mirror_source> source;
+  std::unique_ptr<cluster::mirror::source_cluster> source;
   std::atomic<std::uint64_t> forwarded_bytes{0};
 
   // The lock guards the next members.
@@ -133,7 +133,7 @@ void source_forwarder::state::look_up(const std::vector<open_batch>& batches) {
   }
   if (catalog)
     for (const auto& topic : catalog->topics)
-      if (!topic.trouble.is_set()) {
+      if (!topic.error.is_set()) {
         routed.insert(topic.name);
         stale.erase(topic.name);
       }
@@ -152,7 +152,8 @@ void source_forwarder::state::start(open_batch batch) {
   under_way.emplace(last_cookie, std::move(batch));
 }
 
-void source_forwarder::state::finish(const open_batch& batch, cluster::source_produced outcome) {
+void source_forwarder::state::finish(const open_batch& batch,
+                                     cluster::mirror::source_produced outcome) {
   if (outcome.error == 0)
     forwarded_bytes.fetch_add(batch.size, std::memory_order_relaxed);
   else
@@ -167,7 +168,7 @@ void source_forwarder::state::finish(const open_batch& batch, cluster::source_pr
   batch.done(outcome);
 }
 
-source_forwarder::source_forwarder(std::unique_ptr<cluster::mirror_source> source)
+source_forwarder::source_forwarder(std::unique_ptr<cluster::mirror::source_cluster> source)
     : state_(std::make_unique<state>()) {
   state_->source = std::move(source);
 }
@@ -176,7 +177,7 @@ source_forwarder::~source_forwarder() {
   stop();
 }
 
-bool source_forwarder::forward(cluster::source_partition to, std::vector<std::byte> batch,
+bool source_forwarder::forward(cluster::mirror::source_partition to, std::vector<std::byte> batch,
                                completion done) {
   auto& own = *state_;
   const auto size = batch.size();
@@ -232,4 +233,4 @@ void source_forwarder::stop() {
     own.finish(each, {.error = forwarder_retry});
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -9,17 +9,17 @@
 #include <string_view>
 
 #include "actors/messages/mirror_view.hpp"
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 class source_forwarder final : public batch_forwarder {
  public:
-  explicit source_forwarder(std::unique_ptr<cluster::mirror_source> source);
+  explicit source_forwarder(std::unique_ptr<cluster::mirror::source_cluster> source);
   /// Stops as stop() does.
   ~source_forwarder() override;
 
-  bool forward(cluster::source_partition to, std::vector<std::byte> batch,
+  bool forward(cluster::mirror::source_partition to, std::vector<std::byte> batch,
                completion done) override;
   /// From now on the forwarder takes only batches of these topics.
   void set_topics(std::set<std::string, std::less<>> topics);
@@ -35,4 +35,4 @@ class source_forwarder final : public batch_forwarder {
   std::unique_ptr<state> state_;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -5,7 +5,7 @@
 
 #include "wire/kafka/error_code.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
@@ -17,13 +17,14 @@ constexpr std::size_t produce_request_bytes = 4 * MiB;
 constexpr std::size_t produce_candidates_max = 4096;
 constexpr std::int32_t produce_throttle_ms_max = 300'000;
 
-cluster::source_produced produce_failure(std::uint64_t cookie, protocol::error_code code) noexcept {
+cluster::mirror::source_produced produce_failure(std::uint64_t cookie,
+                                                 protocol::error_code code) noexcept {
   return {cookie, static_cast<std::int16_t>(code)};
 }
 
 } // namespace
 
-void produces::start(std::uint64_t cookie, const cluster::source_partition& to,
+void produces::start(std::uint64_t cookie, const cluster::mirror::source_partition& to,
                      std::vector<std::byte> batch) {
   using enum protocol::error_code;
   const auto* leader = source_.leader_of(to);
@@ -84,18 +85,18 @@ void produces::collect(broker_queue& queue) {
   for (; !queue.sent.empty() && queue.sent.front().asked->done; queue.sent.pop_front()) {
     const auto& first = queue.sent.front();
     const auto response = decoded<protocol::produce_response>(*first.asked);
-    std::map<std::pair<std::string_view, std::int32_t>, cluster::source_produced> told;
+    std::map<std::pair<std::string_view, std::int32_t>, cluster::mirror::source_produced> reported;
     if (response) {
       queue.throttle_ms = std::clamp(response->throttle_time_ms, 0, produce_throttle_ms_max);
       for (const auto& topic : response->responses)
         for (const auto& each : topic.partition_responses)
           if (each.error_code != 0 || each.base_offset >= 0)
-            told[{topic.name, each.index}] = {0, each.error_code, each.base_offset,
-                                              each.log_append_time_ms};
+            reported[{topic.name, each.index}] = {0, each.error_code, each.base_offset,
+                                                  each.log_append_time_ms};
     }
     for (const auto& each : first.batches) {
-      const auto found = told.find({each.to.first, each.to.second});
-      end(each, found != told.end() ? found->second : produce_failure(0, unknown_outcome));
+      const auto found = reported.find({each.to.first, each.to.second});
+      end(each, found != reported.end() ? found->second : produce_failure(0, unknown_outcome));
     }
     if (!response) // The pool has failed the later requests of a lost connection.
       for (const auto& each : std::exchange(queue.waiting, {}))
@@ -103,11 +104,11 @@ void produces::collect(broker_queue& queue) {
   }
 }
 
-void produces::end(const started_batch& batch, cluster::source_produced result) {
+void produces::end(const started_batch& batch, cluster::mirror::source_produced result) {
   result.cookie = batch.cookie;
   ended_.push_back(result);
   if (const auto use = in_use_.find(batch.to); --use->second.batches == 0)
     in_use_.erase(use);
 }
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

@@ -10,18 +10,20 @@
 
 #include "actors/mirror/source_session.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 class produces {
  public:
   explicit produces(session& source) : source_(source) {}
 
   /// Queues the batch. The caller bounds how many bytes it has started.
-  void start(std::uint64_t cookie, const cluster::source_partition& to,
+  void start(std::uint64_t cookie, const cluster::mirror::source_partition& to,
              std::vector<std::byte> batch);
   /// Collects the responses and sends further requests. Returns whether take() has a result.
   bool advance();
-  [[nodiscard]] std::vector<cluster::source_produced> take() { return std::exchange(ended_, {}); }
+  [[nodiscard]] std::vector<cluster::mirror::source_produced> take() {
+    return std::exchange(ended_, {});
+  }
 
  private:
   using partition_key = std::pair<std::string, std::int32_t>;
@@ -47,12 +49,12 @@ class produces {
 
   void send_next(std::int32_t broker, broker_queue& queue);
   void collect(broker_queue& queue);
-  void end(const started_batch& batch, cluster::source_produced result);
+  void end(const started_batch& batch, cluster::mirror::source_produced result);
 
   session& source_;
   std::map<std::int32_t, broker_queue> queues_;
   std::map<partition_key, partition_use> in_use_;
-  std::vector<cluster::source_produced> ended_;
+  std::vector<cluster::mirror::source_produced> ended_;
 };
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

@@ -7,7 +7,7 @@
 #include "wire/kafka/error_code.hpp"
 #include "wire/kafka/error_names.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
@@ -83,23 +83,23 @@ exchange_ptr brokers_request() {
 
 } // namespace
 
-tl::unexpected<wire::mirror_trouble> troubled(mirror_cause cause, std::string_view detail) {
-  return tl::unexpected{wire::mirror_trouble{cause, wire::mirror_text(detail)}};
+tl::unexpected<wire::mirror_error> failed_with(mirror_cause cause, std::string_view detail) {
+  return tl::unexpected{wire::mirror_error{cause, wire::mirror_text(detail)}};
 }
 
-tl::unexpected<wire::mirror_trouble> troubled(const client::failure& why) {
-  return troubled(cause_of_failure(why.code),
-                  why.node.empty() ? why.sentence : why.node + ": " + why.sentence);
+tl::unexpected<wire::mirror_error> failed_with(const client::failure& why) {
+  return failed_with(cause_of_failure(why.code),
+                     why.node.empty() ? why.sentence : why.node + ": " + why.sentence);
 }
 
-tl::unexpected<wire::mirror_trouble> refused_with(std::int16_t code, std::string_view what) {
-  return troubled(cause_of_code(code), "the source answered " + std::string{what} + " with " +
-                                           protocol::error_name(code));
+tl::unexpected<wire::mirror_error> refused_with(std::int16_t code, std::string_view what) {
+  return failed_with(cause_of_code(code), "the source answered " + std::string{what} + " with " +
+                                              protocol::error_name(code));
 }
 
-tl::unexpected<wire::mirror_trouble> unanswered(std::string_view what) {
-  return troubled(mirror_cause::bad_answer,
-                  "the source's answer to " + std::string{what} + " is incomplete or invalid");
+tl::unexpected<wire::mirror_error> unanswered(std::string_view what) {
+  return failed_with(mirror_cause::bad_answer,
+                     "the source's answer to " + std::string{what} + " is incomplete or invalid");
 }
 
 client::outcome<client::kafka::credentials> credentials_of(const std::string& name,
@@ -127,51 +127,52 @@ session::session(const wire::mirror_link& link, const source_means& means)
       bootstrap_.push_back(*std::move(address));
 }
 
-mirror_result<protocol::metadata_response> session::metadata(const exchange_ptr& asked) {
+call_result<protocol::metadata_response> session::metadata(const exchange_ptr& asked) {
   ask_any(asked);
-  auto told = decoded<protocol::metadata_response>(*asked, listed_elements_max);
-  if (!told)
-    return told;
-  const auto id = told->cluster_id.value_or("");
+  auto reported = decoded<protocol::metadata_response>(*asked, listed_elements_max);
+  if (!reported)
+    return reported;
+  const auto id = reported->cluster_id.value_or("");
   if (id != wire::mirror_text(id, 255))
-    return troubled(mirror_cause::bad_answer, "the id of the source's cluster is no short text");
+    return failed_with(mirror_cause::bad_answer, "the id of the source's cluster is no short text");
   if (id != pool_.cluster()) {
     pool_.close_idle([](std::int32_t) { return true; });
-    return troubled(mirror_cause::other_cluster, "the source now names the cluster '" +
-                                                     std::string{id} + "', and not '" +
-                                                     pool_.cluster() + "'");
+    return failed_with(mirror_cause::other_cluster, "the source now names the cluster '" +
+                                                        std::string{id} + "', and not '" +
+                                                        pool_.cluster() + "'");
   }
-  if (told->brokers.empty())
-    return troubled(mirror_cause::unreachable, "the source lists no broker");
+  if (reported->brokers.empty())
+    return failed_with(mirror_cause::unreachable, "the source lists no broker");
   auto previous = std::exchange(brokers_, {});
-  for (const auto& each : told->brokers)
+  for (const auto& each : reported->brokers)
     if (!add_broker(each.node_id, each.host, each.port)) {
       brokers_ = std::move(previous);
-      return troubled(mirror_cause::bad_answer,
-                      "the source lists an invalid broker, or more than 1,000 brokers");
+      return failed_with(mirror_cause::bad_answer,
+                         "the source lists an invalid broker, or more than 1,000 brokers");
     }
   pool_.close_idle(
       [this](std::int32_t broker) { return broker != any_broker && !brokers_.contains(broker); });
-  return told;
+  return reported;
 }
 
-cluster::source_topic
-session::take_topic(const protocol::metadata_response::metadata_response_topic& told) {
-  cluster::source_topic topic{.name = wire::mirror_text(*told.name, wire::topic_name_bytes_max)};
-  const auto with = [&](const tl::unexpected<wire::mirror_trouble>& why) {
-    return cluster::source_topic{.name = topic.name, .trouble = why.value()};
+cluster::mirror::source_topic
+session::take_topic(const protocol::metadata_response::metadata_response_topic& reported) {
+  cluster::mirror::source_topic topic{
+      .name = wire::mirror_text(*reported.name, wire::topic_name_bytes_max)};
+  const auto with = [&](const tl::unexpected<wire::mirror_error>& why) {
+    return cluster::mirror::source_topic{.name = topic.name, .error = why.value()};
   };
-  if (!wire::valid_topic_name(*told.name))
-    return with(troubled(mirror_cause::bad_answer,
-                         "a topic here needs a name of " + std::string{wire::topic_name_rule}));
-  if (told.error_code != 0)
-    return with(refused_with(told.error_code, "Metadata of " + topic.name));
-  if (told.partitions.empty())
+  if (!wire::valid_topic_name(*reported.name))
+    return with(failed_with(mirror_cause::bad_answer,
+                            "a topic here needs a name of " + std::string{wire::topic_name_rule}));
+  if (reported.error_code != 0)
+    return with(refused_with(reported.error_code, "Metadata of " + topic.name));
+  if (reported.partitions.empty())
     return with(unanswered("Metadata of " + topic.name));
-  topic.uuid = wire::topic_uuid_text(told.topic_id);
-  topic.partitions.resize(told.partitions.size());
-  std::vector<bool> seen(told.partitions.size());
-  for (const auto& each : told.partitions) {
+  topic.uuid = wire::topic_uuid_text(reported.topic_id);
+  topic.partitions.resize(reported.partitions.size());
+  std::vector<bool> seen(reported.partitions.size());
+  for (const auto& each : reported.partitions) {
     const auto index = static_cast<std::size_t>(each.partition_index);
     if (each.partition_index < 0 || index >= seen.size() || seen[index])
       return with(unanswered("Metadata of " + topic.name));
@@ -179,12 +180,12 @@ session::take_topic(const protocol::metadata_response::metadata_response_topic& 
     topic.partitions[index] = {brokers_.contains(each.leader_id) ? each.leader_id : -1,
                                std::max(each.leader_epoch, -1)};
   }
-  routes_[topic.name] = {told.topic_id, topic.partitions, told.topic_authorized_operations};
+  routes_[topic.name] = {reported.topic_id, topic.partitions, reported.topic_authorized_operations};
   return topic;
 }
 
-mirror_result<cluster::source_catalog> session::catalog(std::span<const std::string> topics,
-                                                        bool with_rights) {
+call_result<cluster::mirror::source_catalog> session::catalog(std::span<const std::string> topics,
+                                                              bool with_rights) {
   const std::set<std::string_view> wanted{topics.begin(), topics.end()};
   protocol::metadata_request request{.allow_auto_topic_creation = false,
                                      .include_topic_authorized_operations = with_rights};
@@ -194,18 +195,18 @@ mirror_result<cluster::source_catalog> session::catalog(std::span<const std::str
     request.topics.reset();
   const auto asked = exchange_of(std::move(request));
   asked->api.oldest = 4;
-  const auto told = metadata(asked);
-  if (!told)
-    return tl::unexpected{told.error()};
+  const auto reported = metadata(asked);
+  if (!reported)
+    return tl::unexpected{reported.error()};
   if (wanted.empty())
     routes_.clear();
   for (const auto& name : topics)
     routes_.erase(name);
-  cluster::source_catalog found{.cluster = pool_.cluster()};
+  cluster::mirror::source_catalog found{.cluster = pool_.cluster()};
   for (const auto& each : brokers_)
     found.brokers.push_back(each.first);
   std::set<std::string_view> seen;
-  for (const auto& each : told->topics) {
+  for (const auto& each : reported->topics) {
     const auto code = static_cast<protocol::error_code>(each.error_code);
     if (!each.name || each.is_internal || wire::is_broker_topic(*each.name) ||
         code == protocol::error_code::unknown_topic_or_partition ||
@@ -214,14 +215,14 @@ mirror_result<cluster::source_catalog> session::catalog(std::span<const std::str
     if ((wanted.empty() || wanted.contains(*each.name)) && seen.insert(*each.name).second)
       found.topics.push_back(take_topic(each));
   }
-  std::ranges::sort(found.topics, {}, &cluster::source_topic::name);
+  std::ranges::sort(found.topics, {}, &cluster::mirror::source_topic::name);
   return found;
 }
 
-mirror_result<std::vector<std::int32_t>> session::brokers() {
+call_result<std::vector<std::int32_t>> session::brokers() {
   const auto asked = brokers_request();
-  if (const auto told = metadata(asked); !told)
-    return tl::unexpected{told.error()};
+  if (const auto reported = metadata(asked); !reported)
+    return tl::unexpected{reported.error()};
   std::vector<std::int32_t> ids;
   ids.reserve(brokers_.size());
   for (const auto& each : brokers_)
@@ -240,7 +241,7 @@ bool session::add_broker(std::int32_t id, std::string_view host, std::int32_t po
   return true;
 }
 
-mirror_result<> session::find_routes(std::span<const std::string> topics) {
+call_result<> session::find_routes(std::span<const std::string> topics) {
   std::vector<std::string> unknown;
   for (const auto& each : topics)
     if (!routes_.contains(each))
@@ -248,7 +249,7 @@ mirror_result<> session::find_routes(std::span<const std::string> topics) {
   if (unknown.empty())
     return {};
   const auto found = catalog(unknown);
-  return found ? mirror_result<>{} : tl::unexpected{found.error()};
+  return found ? call_result<>{} : tl::unexpected{found.error()};
 }
 
 const topic_route* session::route_of(std::string_view topic) const noexcept {
@@ -256,8 +257,8 @@ const topic_route* session::route_of(std::string_view topic) const noexcept {
   return found != routes_.end() ? &found->second : nullptr;
 }
 
-const cluster::source_leader*
-session::leader_of(const cluster::source_partition& at) const noexcept {
+const cluster::mirror::source_leader*
+session::leader_of(const cluster::mirror::source_partition& at) const noexcept {
   const auto* route = route_of(at.topic);
   return route != nullptr && at.partition < route->partitions.size()
              ? &route->partitions[at.partition]
@@ -344,4 +345,4 @@ std::vector<share> shares_of(std::span<const std::int32_t> brokers, std::size_t 
   return shares;
 }
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

@@ -1,5 +1,5 @@
 // A session knows the brokers of a link's source and the leaders of its partitions, and sends
-// requests to them. The other files source_* build the calls of cluster::mirror_source on it.
+// requests to them. The other files source_* build the calls of cluster::source_cluster on it.
 //
 // One thread owns a session. Calls that return a response block for a bounded time.
 #pragma once
@@ -15,13 +15,13 @@
 #include "client/kafka/broker_pool.hpp"
 #include "wire/kafka/messages.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 namespace protocol = wire::kafka;
 using client::kafka::exchange_of;
 using client::kafka::purpose;
-using cluster::mirror_result;
-using cluster::mirror_results;
+using cluster::mirror::call_result;
+using cluster::mirror::call_results;
 using wire::mirror_cause;
 using exchange_ptr = std::shared_ptr<client::kafka::exchange>;
 
@@ -29,14 +29,14 @@ using exchange_ptr = std::shared_ptr<client::kafka::exchange>;
 inline constexpr std::size_t listed_elements_max = 1'000'000;
 inline constexpr std::int32_t any_broker = -1;
 
-[[nodiscard]] tl::unexpected<wire::mirror_trouble> troubled(mirror_cause cause,
-                                                            std::string_view detail);
-[[nodiscard]] tl::unexpected<wire::mirror_trouble> troubled(const client::failure& why);
+[[nodiscard]] tl::unexpected<wire::mirror_error> failed_with(mirror_cause cause,
+                                                             std::string_view detail);
+[[nodiscard]] tl::unexpected<wire::mirror_error> failed_with(const client::failure& why);
 /// The source has answered the request `what` with this error code of Kafka.
-[[nodiscard]] tl::unexpected<wire::mirror_trouble> refused_with(std::int16_t code,
-                                                                std::string_view what);
+[[nodiscard]] tl::unexpected<wire::mirror_error> refused_with(std::int16_t code,
+                                                              std::string_view what);
 /// The response lacks an element for `what`.
-[[nodiscard]] tl::unexpected<wire::mirror_trouble> unanswered(std::string_view what);
+[[nodiscard]] tl::unexpected<wire::mirror_error> unanswered(std::string_view what);
 
 /// Reads the link's file. A link without one has neither TLS nor SASL. Blocks.
 [[nodiscard]] client::outcome<client::kafka::credentials> credentials_of(const std::string& name,
@@ -44,17 +44,17 @@ inline constexpr std::int32_t any_broker = -1;
 
 /// The response views the bytes of the exchange.
 template <class Response>
-[[nodiscard]] mirror_result<Response> decoded(const client::kafka::exchange& asked,
-                                              std::size_t elements = protocol::elements_max) {
+[[nodiscard]] call_result<Response> decoded(const client::kafka::exchange& asked,
+                                            std::size_t elements = protocol::elements_max) {
   auto response = client::kafka::response_of<Response>(asked, elements);
   if (!response)
-    return troubled(response.error());
+    return failed_with(response.error());
   return std::move(*response);
 }
 
 struct topic_route {
   protocol::uuid id{};
-  std::vector<cluster::source_leader> partitions{};
+  std::vector<cluster::mirror::source_leader> partitions{};
   std::int32_t operations = 0; ///< Each bit is an operation that the credentials may use.
 };
 
@@ -62,20 +62,20 @@ class session {
  public:
   session(const wire::mirror_link& link, const source_means& means);
 
-  /// Only this call changes the routes of known topics, so a course has seen each topic id and
+  /// Only this call changes the routes of known topics, so a task has seen each topic id and
   /// epoch that its requests name. `with_rights` also asks for topic_route::operations.
-  [[nodiscard]] mirror_result<cluster::source_catalog> catalog(std::span<const std::string> topics,
-                                                               bool with_rights = false);
+  [[nodiscard]] call_result<cluster::mirror::source_catalog>
+  catalog(std::span<const std::string> topics, bool with_rights = false);
   /// Asks the source for its present brokers.
-  [[nodiscard]] mirror_result<std::vector<std::int32_t>> brokers();
+  [[nodiscard]] call_result<std::vector<std::int32_t>> brokers();
   /// Returns false if the id or the address is invalid.
   bool add_broker(std::int32_t id, std::string_view host, std::int32_t port);
   /// Looks up those of the topics that have no route.
-  [[nodiscard]] mirror_result<> find_routes(std::span<const std::string> topics);
+  [[nodiscard]] call_result<> find_routes(std::span<const std::string> topics);
   [[nodiscard]] const topic_route* route_of(std::string_view topic) const noexcept;
   /// Returns null if the last catalog lacks the partition.
-  [[nodiscard]] const cluster::source_leader*
-  leader_of(const cluster::source_partition& at) const noexcept;
+  [[nodiscard]] const cluster::mirror::source_leader*
+  leader_of(const cluster::mirror::source_partition& at) const noexcept;
 
   /// Does not wait. A request to an unknown broker fails at once.
   void submit(purpose use, std::int32_t broker, const exchange_ptr& asked);
@@ -91,9 +91,9 @@ class session {
   [[nodiscard]] std::chrono::milliseconds timeout() const noexcept { return timeout_; }
 
  private:
-  [[nodiscard]] mirror_result<protocol::metadata_response> metadata(const exchange_ptr& asked);
-  [[nodiscard]] cluster::source_topic
-  take_topic(const protocol::metadata_response::metadata_response_topic& told);
+  [[nodiscard]] call_result<protocol::metadata_response> metadata(const exchange_ptr& asked);
+  [[nodiscard]] cluster::mirror::source_topic
+  take_topic(const protocol::metadata_response::metadata_response_topic& reported);
 
   std::chrono::milliseconds timeout_;
   std::vector<client::endpoint> bootstrap_;
@@ -117,7 +117,7 @@ struct share {
 /// Sends the request that `write(share)` makes for each share, and passes each response to
 /// `read(share, response)`. A failed request becomes the result of all its places.
 template <class Response, class T, class Write, class Read>
-void ask_shares(session& source, std::vector<share> shares, mirror_results<T>& results, Write write,
+void ask_shares(session& source, std::vector<share> shares, call_results<T>& results, Write write,
                 Read read, std::size_t elements = protocol::elements_max) {
   for (auto& each : shares) {
     each.asked = write(each);
@@ -134,4 +134,4 @@ void ask_shares(session& source, std::vector<share> shares, mirror_results<T>& r
   }
 }
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

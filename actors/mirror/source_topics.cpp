@@ -5,7 +5,7 @@
 #include "actors/mirror/source_calls.hpp"
 #include "wire/retention_rule.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
@@ -19,14 +19,15 @@ constexpr std::int64_t latest_offset = -1;
 constexpr std::int64_t earliest_offset = -2;
 constexpr std::int64_t earliest_local_offset = -4;
 
-std::string named(std::string_view request, const cluster::source_partition& at) {
+std::string named(std::string_view request, const cluster::mirror::source_partition& at) {
   return std::string{request} + " of " + at.topic + "-" + std::to_string(at.partition);
 }
 
 /// Finds the place that a partition of a response answers, and passes over all that was not asked.
 class partition_places {
  public:
-  partition_places(const share& part, std::span<const cluster::source_partition> partitions) {
+  partition_places(const share& part,
+                   std::span<const cluster::mirror::source_partition> partitions) {
     for (const auto place : part.places)
       places_.emplace(key{partitions[place].topic, partitions[place].partition}, place);
   }
@@ -47,8 +48,9 @@ class partition_places {
 /// Divides the partitions by their leaders, and presets each result with a failure. Kafka refuses a
 /// request that names a partition twice, so a repetition goes into another request.
 template <class T>
-std::vector<share> by_leader(session& source, std::span<const cluster::source_partition> partitions,
-                             std::string_view request, mirror_results<T>& results) {
+std::vector<share> by_leader(session& source,
+                             std::span<const cluster::mirror::source_partition> partitions,
+                             std::string_view request, call_results<T>& results) {
   std::set<std::string> topics;
   for (const auto& each : partitions)
     topics.insert(each.topic);
@@ -63,9 +65,11 @@ std::vector<share> by_leader(session& source, std::span<const cluster::source_pa
     if (leader == nullptr && !routed)
       results[place] = tl::unexpected{routed.error()};
     else if (leader == nullptr)
-      results[place] = troubled(mirror_cause::not_listed, named("the source lists no leader", at));
+      results[place] =
+          failed_with(mirror_cause::not_listed, named("the source lists no leader", at));
     else if (leader->broker < 0)
-      results[place] = troubled(mirror_cause::unreachable, named("the source has no leader", at));
+      results[place] =
+          failed_with(mirror_cause::unreachable, named("the source has no leader", at));
     else if (seen.emplace(at.topic, at.partition).second)
       brokers[place] = leader->broker;
     else
@@ -80,10 +84,10 @@ std::vector<share> by_leader(session& source, std::span<const cluster::source_pa
   return shares;
 }
 
-mirror_results<std::int64_t> list_offsets(session& source,
-                                          std::span<const cluster::source_partition> partitions,
-                                          std::int64_t time, bool committed) {
-  mirror_results<std::int64_t> results;
+call_results<std::int64_t>
+list_offsets(session& source, std::span<const cluster::mirror::source_partition> partitions,
+             std::int64_t time, bool committed) {
+  call_results<std::int64_t> results;
   const auto write = [&](const share& part) {
     protocol::list_offsets_request request{.replica_id = -1,
                                            .isolation_level = static_cast<std::int8_t>(committed)};
@@ -116,15 +120,15 @@ mirror_results<std::int64_t> list_offsets(session& source,
   return results;
 }
 
-mirror_result<wire::topic_settings>
-settings_in(const protocol::describe_configs_response::describe_configs_result& told) {
-  const auto what = "DescribeConfigs of " + std::string{told.resource_name};
-  if (told.error_code != 0)
-    return refused_with(told.error_code, what);
-  if (told.configs.size() > source_settings_max)
+call_result<wire::topic_settings>
+settings_in(const protocol::describe_configs_response::describe_configs_result& reported) {
+  const auto what = "DescribeConfigs of " + std::string{reported.resource_name};
+  if (reported.error_code != 0)
+    return refused_with(reported.error_code, what);
+  if (reported.configs.size() > source_settings_max)
     return unanswered(what);
   std::map<std::string, std::string> sorted;
-  for (const auto& each : told.configs)
+  for (const auto& each : reported.configs)
     if (each.value)
       sorted.emplace(wire::mirror_text(each.name, wire::setting_name_bytes_max),
                      each.value->substr(0, wire::long_setting_bytes_max));
@@ -136,8 +140,8 @@ settings_in(const protocol::describe_configs_response::describe_configs_result& 
 }
 
 /// Returns the size of the largest replica of each partition. A broker that is down is passed over.
-mirror_result<std::vector<std::uint64_t>>
-local_sizes(session& source, std::span<const cluster::source_partition> partitions) {
+call_result<std::vector<std::uint64_t>>
+local_sizes(session& source, std::span<const cluster::mirror::source_partition> partitions) {
   const auto brokers = source.brokers();
   if (!brokers)
     return tl::unexpected{brokers.error()};
@@ -155,7 +159,7 @@ local_sizes(session& source, std::span<const cluster::source_partition> partitio
   for (const auto broker : *brokers)
     source.submit(purpose::control, broker, all.emplace_back(exchange_of(request)));
   std::vector<std::uint64_t> sizes(partitions.size());
-  mirror_result<> answered = unanswered("DescribeLogDirs");
+  call_result<> answered = unanswered("DescribeLogDirs");
   for (const auto& asked : all) {
     source.await(asked);
     auto response = decoded<protocol::describe_log_dirs_response>(*asked, listed_elements_max);
@@ -166,7 +170,7 @@ local_sizes(session& source, std::span<const cluster::source_partition> partitio
         answered = tl::unexpected{response.error()};
       continue;
     }
-    answered = mirror_result<>{};
+    answered = call_result<>{};
     for (const auto& directory : response->results)
       for (const auto& topic : directory.topics)
         for (const auto& each : topic.partitions)
@@ -181,10 +185,10 @@ local_sizes(session& source, std::span<const cluster::source_partition> partitio
 }
 
 /// Without `keys` the source describes all settings.
-mirror_results<wire::topic_settings>
+call_results<wire::topic_settings>
 describe_source_configs(session& source, std::span<const std::string> topics,
                         const std::optional<std::vector<std::string_view>>& keys) {
-  mirror_results<wire::topic_settings> results(topics.size(), unanswered("DescribeConfigs"));
+  call_results<wire::topic_settings> results(topics.size(), unanswered("DescribeConfigs"));
   for (std::size_t begin = 0; begin < topics.size(); begin += topics_in_settings_request_max) {
     const auto end = std::min(topics.size(), begin + topics_in_settings_request_max);
     protocol::describe_configs_request request;
@@ -199,11 +203,11 @@ describe_source_configs(session& source, std::span<const std::string> topics,
       break;
     }
     std::map<std::string_view, const protocol::describe_configs_response::describe_configs_result*>
-        told;
+        reported;
     for (const auto& each : response->results)
-      told.emplace(each.resource_name, &each);
+      reported.emplace(each.resource_name, &each);
     for (auto place = begin; place < end; ++place)
-      if (const auto found = told.find(topics[place]); found != told.end())
+      if (const auto found = reported.find(topics[place]); found != reported.end())
         results[place] = settings_in(*found->second);
   }
   return results;
@@ -212,8 +216,8 @@ describe_source_configs(session& source, std::span<const std::string> topics,
 } // namespace
 
 // A LANCE source shows the retention rule only on request. Kafka ignores the unknown key.
-mirror_results<wire::topic_settings> read_settings(session& source,
-                                                   std::span<const std::string> topics) {
+call_results<wire::topic_settings> read_settings(session& source,
+                                                 std::span<const std::string> topics) {
   auto results = describe_source_configs(source, topics, std::nullopt);
   std::vector<std::string> limited;
   std::vector<std::size_t> places;
@@ -235,16 +239,16 @@ mirror_results<wire::topic_settings> read_settings(session& source,
   return results;
 }
 
-mirror_results<std::uint64_t> read_sizes(session& source, std::span<const std::string> topics) {
+call_results<std::uint64_t> read_sizes(session& source, std::span<const std::string> topics) {
   if (const auto routed = source.find_routes(topics); !routed)
-    return mirror_results<std::uint64_t>(topics.size(), tl::unexpected{routed.error()});
-  mirror_results<std::uint64_t> results(topics.size(), std::uint64_t{0});
-  std::vector<cluster::source_partition> partitions;
+    return call_results<std::uint64_t>(topics.size(), tl::unexpected{routed.error()});
+  call_results<std::uint64_t> results(topics.size(), std::uint64_t{0});
+  std::vector<cluster::mirror::source_partition> partitions;
   std::vector<std::size_t> owners;
   for (std::size_t place = 0; place < topics.size(); ++place) {
     const auto* route = source.route_of(topics[place]);
     if (route == nullptr)
-      results[place] = troubled(mirror_cause::not_listed, "the source lacks " + topics[place]);
+      results[place] = failed_with(mirror_cause::not_listed, "the source lacks " + topics[place]);
     for (std::uint32_t index = 0; route != nullptr && index < route->partitions.size(); ++index) {
       partitions.push_back({topics[place], index});
       owners.push_back(place);
@@ -254,7 +258,7 @@ mirror_results<std::uint64_t> read_sizes(session& source, std::span<const std::s
     return results;
   const auto sizes = local_sizes(source, partitions);
   if (!sizes)
-    return mirror_results<std::uint64_t>(topics.size(), tl::unexpected{sizes.error()});
+    return call_results<std::uint64_t>(topics.size(), tl::unexpected{sizes.error()});
   // The estimate takes the records of tiered storage to be as large as the local ones.
   const auto local_starts = list_offsets(source, partitions, earliest_local_offset, false);
   const auto starts = list_offsets(source, partitions, earliest_offset, false);
@@ -271,13 +275,13 @@ mirror_results<std::uint64_t> read_sizes(session& source, std::span<const std::s
   return results;
 }
 
-mirror_results<std::int64_t> read_offsets(session& source,
-                                          std::span<const cluster::source_partition> partitions,
-                                          cluster::source_position which, std::int64_t time_ms) {
-  using enum cluster::source_position;
+call_results<std::int64_t>
+read_offsets(session& source, std::span<const cluster::mirror::source_partition> partitions,
+             cluster::mirror::source_position which, std::int64_t time_ms) {
+  using enum cluster::mirror::source_position;
   auto results = list_offsets(source, partitions, which == start ? earliest_offset : latest_offset,
                               which == stable);
-  if (which != cluster::source_position::time)
+  if (which != cluster::mirror::source_position::time)
     return results;
   // The watermark is read first. A later one could lie behind a record that came in between.
   auto found = list_offsets(source, partitions, std::max<std::int64_t>(time_ms, 0), false);
@@ -287,14 +291,14 @@ mirror_results<std::int64_t> read_offsets(session& source,
   return results;
 }
 
-mirror_results<cluster::source_epoch_end>
-read_epoch_ends(session& source, std::span<const cluster::source_epoch> epochs) {
-  std::vector<cluster::source_partition> partitions;
+call_results<cluster::mirror::source_epoch_end>
+read_epoch_ends(session& source, std::span<const cluster::mirror::source_epoch> epochs) {
+  std::vector<cluster::mirror::source_partition> partitions;
   partitions.reserve(epochs.size());
   for (const auto& each : epochs)
     partitions.push_back(each.at);
   constexpr std::string_view what = "OffsetForLeaderEpoch";
-  mirror_results<cluster::source_epoch_end> results;
+  call_results<cluster::mirror::source_epoch_end> results;
   const auto write = [&](const share& part) {
     protocol::offset_for_leader_epoch_request request{.replica_id = -1};
     for (const auto place : part.places) {
@@ -316,7 +320,7 @@ read_epoch_ends(session& source, std::span<const cluster::source_epoch> epochs) 
           if (each.error_code != 0)
             results[place] = refused_with(each.error_code, named(what, partitions[place]));
           else if (each.leader_epoch >= -1 && each.end_offset >= -1)
-            results[place] = cluster::source_epoch_end{each.leader_epoch, each.end_offset};
+            results[place] = cluster::mirror::source_epoch_end{each.leader_epoch, each.end_offset};
         });
   };
   auto shares = by_leader(source, partitions, what, results);
@@ -325,10 +329,10 @@ read_epoch_ends(session& source, std::span<const cluster::source_epoch> epochs) 
   return results;
 }
 
-mirror_results<std::vector<cluster::source_producer>>
-read_producers(session& source, std::span<const cluster::source_partition> partitions) {
+call_results<std::vector<cluster::mirror::source_producer>>
+read_producers(session& source, std::span<const cluster::mirror::source_partition> partitions) {
   constexpr std::string_view what = "DescribeProducers";
-  mirror_results<std::vector<cluster::source_producer>> results;
+  call_results<std::vector<cluster::mirror::source_producer>> results;
   const auto write = [&](const share& part) {
     protocol::describe_producers_request request;
     for (const auto place : part.places) {
@@ -348,7 +352,7 @@ read_producers(session& source, std::span<const cluster::source_partition> parti
             results[place] = refused_with(each.error_code, named(what, partitions[place]));
             return;
           }
-          std::vector<cluster::source_producer> found;
+          std::vector<cluster::mirror::source_producer> found;
           found.reserve(each.active_producers.size());
           for (const auto& one : each.active_producers)
             found.push_back({one.producer_id, one.last_sequence, one.current_txn_start_offset});
@@ -361,4 +365,4 @@ read_producers(session& source, std::span<const cluster::source_partition> parti
   return results;
 }
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka

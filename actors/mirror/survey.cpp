@@ -14,7 +14,7 @@
 #include "wire/kafka/error_code.hpp"
 #include "wire/remote_settings.hpp"
 
-namespace lance::actors::from_kafka {
+namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
@@ -38,16 +38,16 @@ std::string some_names(const std::vector<std::string>& names) {
 
 class surveyor {
  public:
-  surveyor(const wire::mirror_link& link, const source_means& means, cluster::mirror_site& site,
-           client::admin& own)
-      : link_(link), means_(means), tables_(site.tables()), own_(own), source_(link, means) {}
+  surveyor(const wire::mirror_link& link, const source_means& means,
+           cluster::mirror::target_cluster& target, client::admin& own)
+      : link_(link), means_(means), tables_(target.tables()), own_(own), source_(link, means) {}
 
-  mirror_result<wire::mirror_survey> run() {
+  call_result<wire::mirror_survey> run() {
     const auto catalog = source_.catalog({}, true);
     if (!catalog)
       return tl::unexpected{catalog.error()};
     if (const auto read = read_own_cluster(); !read)
-      return troubled(mirror_cause::local_failure, read.error().sentence);
+      return failed_with(mirror_cause::local_failure, read.error().sentence);
     found_.source_cluster = catalog->cluster;
     if (!catalog->cluster.empty() && catalog->cluster == own_id_) {
       note("source", {mirror_cause::other_cluster, "the source is this cluster itself"}, true);
@@ -82,29 +82,29 @@ class surveyor {
       return tl::unexpected{topics.error()};
     own_id_ = hello->cluster;
     if (std::ranges::count(hello->features, wire::remote_feature) > 0)
-      tiering_ = cluster::mirror_tiering::possible;
+      tiering_ = cluster::mirror::tiering_support::possible;
     nodes_ = std::max(status->node_count, 1U);
-    replicas_ = cluster::mirrored_replicas(*tables_).value_or(std::min(nodes_, 3U));
+    replicas_ = cluster::mirror::mirrored_replicas(*tables_).value_or(std::min(nodes_, 3U));
     for (const auto& each : *topics)
       own_topics_.insert(each.name);
     return {};
   }
 
-  void select_topics(const cluster::source_catalog& catalog) {
+  void select_topics(const cluster::mirror::source_catalog& catalog) {
     bool lacks_epochs = false;
     for (const auto& topic : catalog.topics) {
       if (!wire::matches_patterns(link_.topics, topic.name))
         continue;
       const auto row = tables_->table.topics().find(topic.name);
       const bool has_row = row != tables_->table.topics().end();
-      auto why = cluster::why_not_mirrored(topic);
+      auto why = cluster::mirror::why_not_mirrored(topic);
       if (has_row ? row->second->link != link_.name : own_topics_.contains(topic.name))
         why = {mirror_cause::name_exists, "this cluster has a topic with the name " + topic.name};
       if (why.is_set()) {
         refused_.emplace_back(topic.name, std::move(why));
         continue;
       }
-      lacks_epochs = lacks_epochs || cluster::lacks_epochs(topic);
+      lacks_epochs = lacks_epochs || cluster::mirror::lacks_epochs(topic);
       names_.push_back(topic.name);
       found_.topics.push_back({topic.name, static_cast<std::uint32_t>(topic.partitions.size())});
     }
@@ -159,12 +159,13 @@ class surveyor {
   }
 
   void survey_copied_acls(const std::vector<wire::acl>& all) {
-    const auto copied = cluster::select_acls(all, tables_->table);
+    const auto copied = cluster::mirror::select_acls(all, tables_->table);
     found_.acls = copied.acls.size();
     for (const auto& each : copied.notes)
-      note(each.subject, each.trouble);
-    const auto others = std::ranges::count_if(
-        all, [](const wire::acl& each) { return !cluster::is_copied_resource(each.resource); });
+      note(each.subject, each.error);
+    const auto others = std::ranges::count_if(all, [](const wire::acl& each) {
+      return !cluster::mirror::is_copied_resource(each.resource);
+    });
     if (others > 0)
       remark("acls", "ACLs on the cluster, on users and on delegation tokens are not copied: the "
                      "source has " +
@@ -211,8 +212,8 @@ class surveyor {
       return survey_copied_users();
     const auto asked = exchange_of(protocol::describe_user_scram_credentials_request{std::nullopt});
     source_.ask_any(asked);
-    if (const auto told = decoded<protocol::describe_user_scram_credentials_response>(*asked))
-      for (const auto& each : told->results)
+    if (const auto reported = decoded<protocol::describe_user_scram_credentials_response>(*asked))
+      for (const auto& each : reported->results)
         users_.insert(wire::mirror_text(each.user, 255));
     if (const auto here = own_.describe_access())
       for (const auto& each : here->tokens)
@@ -222,10 +223,10 @@ class surveyor {
                              "set, or use --users if the source is a LANCE");
     const auto quotas = exchange_of(protocol::describe_client_quotas_request{});
     source_.ask_any(quotas);
-    if (const auto told = decoded<protocol::describe_client_quotas_response>(*quotas);
-        told && told->entries && !told->entries->empty())
+    if (const auto reported = decoded<protocol::describe_client_quotas_response>(*quotas);
+        reported && reported->entries && !reported->entries->empty())
       remark("quotas", "quotas are copied only from a LANCE with --users: the source has " +
-                           std::to_string(told->entries->size()));
+                           std::to_string(reported->entries->size()));
   }
 
   void survey_copied_users() {
@@ -237,7 +238,7 @@ class surveyor {
       return note("users", here.error(), true);
     for (const auto& each :
          plan_users(*at_source, *here, tables_->table.marks_of(link_.name)).notes)
-      note(each.subject, each.trouble);
+      note(each.subject, each.error);
     for (const auto* side : {&*at_source, &*here})
       for (const auto& each : side->users)
         users_.erase(each.name);
@@ -278,8 +279,8 @@ class surveyor {
     for (const auto& name : names_) {
       const auto* route = source_.route_of(name);
       if (route != nullptr && lacks_operation(route->operations, wire::acl_operation::read))
-        refused_.emplace_back(name, wire::mirror_trouble{mirror_cause::not_authorized,
-                                                         "the credentials lack Read on " + name});
+        refused_.emplace_back(name, wire::mirror_error{mirror_cause::not_authorized,
+                                                       "the credentials lack Read on " + name});
       if (route != nullptr && lacks_operation(route->operations, wire::acl_operation::write))
         unwritable.push_back(name);
     }
@@ -290,8 +291,9 @@ class surveyor {
     asked->api.oldest = 8; // Only the versions 8 to 10 tell the rights on the cluster.
     asked->api.newest = 10;
     source_.ask_any(asked);
-    if (const auto told = decoded<protocol::metadata_response>(*asked);
-        told && lacks_operation(told->cluster_authorized_operations, wire::acl_operation::alter))
+    if (const auto reported = decoded<protocol::metadata_response>(*asked);
+        reported &&
+        lacks_operation(reported->cluster_authorized_operations, wire::acl_operation::alter))
       remark("rights", "the fence of a cut-over needs Alter on the cluster");
     if (!source_.pool().offers(protocol::list_transactions_request::api))
       remark("source", "a cut-over needs ListTransactions, which Kafka has from version 3.0 on");
@@ -303,9 +305,9 @@ class surveyor {
     const auto asked =
         exchange_of(protocol::describe_transactions_request{{"lance-mirror-survey"}});
     source_.ask_any(asked);
-    const auto told = decoded<protocol::describe_transactions_response>(*asked);
-    if (told && !told->transaction_states.empty() &&
-        static_cast<protocol::error_code>(told->transaction_states.front().error_code) ==
+    const auto reported = decoded<protocol::describe_transactions_response>(*asked);
+    if (reported && !reported->transaction_states.empty() &&
+        static_cast<protocol::error_code>(reported->transaction_states.front().error_code) ==
             protocol::error_code::transactional_id_authorization_failed)
       remark("rights",
              "the credentials lack Describe on all transactional ids: a cut-over stores only the "
@@ -320,7 +322,8 @@ class surveyor {
         note(subject, settings[at].error());
         continue;
       }
-      for (const auto& each : cluster::judge_settings(*settings[at], replicas_, tiering_).left_out)
+      for (const auto& each :
+           cluster::mirror::select_settings(*settings[at], replicas_, tiering_).left_out)
         remark(subject, "a setting is left out: " + each);
       const auto format = wire::value_of(*settings[at], "message.format.version");
       if (format.starts_with("0.") && !format.starts_with("0.11"))
@@ -331,7 +334,7 @@ class surveyor {
   void remark(const std::string& subject, const std::string& detail) {
     note(subject, {mirror_cause::none, detail});
   }
-  void note(const std::string& subject, const wire::mirror_trouble& why, bool blocks = false) {
+  void note(const std::string& subject, const wire::mirror_error& why, bool blocks = false) {
     if (found_.notes.size() >= survey_notes_max && !blocks)
       ++omitted_;
     else
@@ -341,16 +344,16 @@ class surveyor {
 
   const wire::mirror_link& link_;
   const source_means& means_;
-  std::shared_ptr<const cluster::mirror_tables> tables_;
+  std::shared_ptr<const cluster::mirror::mirror_tables> tables_;
   client::admin& own_;
   session source_;
   std::string own_id_;
   std::uint32_t nodes_ = 1;
   std::uint32_t replicas_ = 1;
-  cluster::mirror_tiering tiering_ = cluster::mirror_tiering::no_bucket;
+  cluster::mirror::tiering_support tiering_ = cluster::mirror::tiering_support::no_bucket;
   std::set<std::string> own_topics_;
   std::vector<std::string> names_; ///< The order is that of `found_.topics`.
-  std::vector<std::pair<std::string, wire::mirror_trouble>> refused_;
+  std::vector<std::pair<std::string, wire::mirror_error>> refused_;
   std::set<std::string> users_; ///< The source knows these users.
   wire::mirror_survey found_;
   std::size_t omitted_ = 0;
@@ -358,15 +361,14 @@ class surveyor {
 
 } // namespace
 
-} // namespace lance::actors::from_kafka
+} // namespace lance::actors::mirror::from_kafka
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
-cluster::mirror_result<wire::mirror_survey> survey_source(const wire::mirror_link& link,
-                                                          const source_means& means,
-                                                          cluster::mirror_site& site,
-                                                          client::admin& own) {
-  return from_kafka::surveyor{link, means, site, own}.run();
+cluster::mirror::call_result<wire::mirror_survey>
+survey_source(const wire::mirror_link& link, const source_means& means,
+              cluster::mirror::target_cluster& target, client::admin& own) {
+  return from_kafka::surveyor{link, means, target, own}.run();
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -10,7 +10,7 @@
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/quota.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
@@ -161,9 +161,9 @@ class user_planner {
   std::set<std::pair<wire::mirror_mark_kind, std::string>> marked_;
 };
 
-tl::unexpected<wire::mirror_trouble> own_users_failed(const client::failure& why) {
-  return from_kafka::troubled(wire::mirror_cause::local_failure,
-                              "the users of this cluster: " + why.sentence);
+tl::unexpected<wire::mirror_error> own_users_failed(const client::failure& why) {
+  return from_kafka::failed_with(wire::mirror_cause::local_failure,
+                                 "the users of this cluster: " + why.sentence);
 }
 
 // After any other failure the change may have taken effect.
@@ -174,15 +174,15 @@ bool is_final_for_user(errc code) noexcept {
 
 } // namespace
 
-cluster::mirror_result<cluster_users> read_source_users(const wire::mirror_link& link,
-                                                        const source_means& means) {
+cluster::mirror::call_result<cluster_users> read_source_users(const wire::mirror_link& link,
+                                                              const source_means& means) {
   using wire::mirror_cause;
   // A source that answers Kafka's protocol and then not LWP is no LANCE, rather than unreachable.
   if (const auto reached = from_kafka::session{link, means}.brokers(); !reached)
     return tl::unexpected{reached.error()};
   const auto login = from_kafka::credentials_of(link.credentials, means);
   if (!login)
-    return from_kafka::troubled(login.error());
+    return from_kafka::failed_with(login.error());
   client::connection_options options;
   options.servers.clear();
   for (const auto& each : link.from)
@@ -196,23 +196,24 @@ cluster::mirror_result<cluster_users> read_source_users(const wire::mirror_link&
   client::admin server{options};
   const auto hello = server.hello();
   if (!hello)
-    return from_kafka::troubled(mirror_cause::refused_by_source,
-                                "only a LANCE on the port of its network.bind gives its users, and "
-                                "the source does not answer as one: " +
-                                    hello.error().sentence);
+    return from_kafka::failed_with(
+        mirror_cause::refused_by_source,
+        "only a LANCE on the port of its network.bind gives its users, and "
+        "the source does not answer as one: " +
+            hello.error().sentence);
   if (!link.source_cluster.empty() && hello->cluster != link.source_cluster)
-    return from_kafka::troubled(mirror_cause::other_cluster,
-                                server.node() + " belongs to another cluster than the source");
+    return from_kafka::failed_with(mirror_cause::other_cluster,
+                                   server.node() + " belongs to another cluster than the source");
   auto found = exported_users_of(server);
   if (!found && found.error().code == errc::not_authorized)
-    return from_kafka::troubled(mirror_cause::not_authorized,
-                                "the source refuses its users: " + found.error().sentence);
+    return from_kafka::failed_with(mirror_cause::not_authorized,
+                                   "the source refuses its users: " + found.error().sentence);
   if (!found)
-    return from_kafka::troubled(found.error());
+    return from_kafka::failed_with(found.error());
   return std::move(*found);
 }
 
-cluster::mirror_result<cluster_users> read_own_users(client::admin& own) {
+cluster::mirror::call_result<cluster_users> read_own_users(client::admin& own) {
   auto found = exported_users_of(own);
   if (!found)
     return own_users_failed(found.error());
@@ -230,12 +231,11 @@ user_plan plan_users(const cluster_users& at_source, const cluster_users& here,
   return std::move(planner.plan);
 }
 
-cluster::mirror_result<std::vector<wire::mirror_note>> copy_users(const wire::mirror_link& link,
-                                                                  const source_means& means,
-                                                                  cluster::mirror_site& site,
-                                                                  client::admin& own) {
-  const auto tables = site.tables();
-  if (!link.users || !cluster::access_follows(tables->table, link.name))
+cluster::mirror::call_result<std::vector<wire::mirror_note>>
+copy_users(const wire::mirror_link& link, const source_means& means,
+           cluster::mirror::target_cluster& target, client::admin& own) {
+  const auto tables = target.tables();
+  if (!link.users || !cluster::mirror::access_follows(tables->table, link.name))
     return std::vector<wire::mirror_note>{};
   const auto at_source = read_source_users(link, means);
   if (!at_source)
@@ -252,7 +252,7 @@ cluster::mirror_result<std::vector<wire::mirror_note>> copy_users(const wire::mi
   for (const auto& step : plan.steps)
     if (step.creates)
       before.marked.push_back(step.mark);
-  if (const auto updated = site.update(before); !updated)
+  if (const auto updated = target.update(before); !updated)
     return tl::unexpected{updated.error()};
   for (const auto& step : plan.steps) {
     client::outcome<> done;
@@ -269,9 +269,9 @@ cluster::mirror_result<std::vector<wire::mirror_note>> copy_users(const wire::mi
            {wire::mirror_cause::local_failure, wire::mirror_text(done.error().sentence)}});
   }
   if (!after.unmarked.empty())
-    if (const auto updated = site.update(after); !updated)
+    if (const auto updated = target.update(after); !updated)
       return tl::unexpected{updated.error()};
   return std::move(plan.notes);
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -10,7 +10,7 @@
 
 #include "actors/mirror/kafka_source.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 struct cluster_users {
   std::vector<wire::exported_user> users{};
@@ -18,9 +18,9 @@ struct cluster_users {
 };
 
 /// Reads the users of the link's source, which has to be a LANCE that exports them.
-[[nodiscard]] cluster::mirror_result<cluster_users> read_source_users(const wire::mirror_link& link,
-                                                                      const source_means& means);
-[[nodiscard]] cluster::mirror_result<cluster_users> read_own_users(client::admin& own);
+[[nodiscard]] cluster::mirror::call_result<cluster_users>
+read_source_users(const wire::mirror_link& link, const source_means& means);
+[[nodiscard]] cluster::mirror::call_result<cluster_users> read_own_users(client::admin& own);
 
 /// A step brings one user, token or quota into the state that it has at the source.
 struct user_step {
@@ -36,4 +36,4 @@ struct user_plan {
 [[nodiscard]] user_plan plan_users(const cluster_users& at_source, const cluster_users& here,
                                    std::span<const wire::mirror_mark> marks);
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

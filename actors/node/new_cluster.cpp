@@ -511,8 +511,8 @@ result<> left_node::rewrite_tables(storage::data_dir& home) {
   for (const auto* placed : emptied)
     if (const auto done = begin_empty(home, *placed); !done)
       return done;
-  for (const auto& each : cluster::plan_reading_only(tables_.mirrors))
-    entries.push_back(cluster::encode(each));
+  for (const auto& each : cluster::mirror::plan_reading_only(tables_.mirrors))
+    entries.push_back(cluster::mirror::encode(each));
   for (const auto& each : cluster::without_others(tables_.places, identity_.id))
     entries.push_back(cluster::encode(each));
   return append_to_journal(door_, home, runtime::real_clock{}, entries, problem_);

@@ -393,7 +393,7 @@ void node_actors::spawn_upkeep(const config::config& values) {
 
 void node_actors::spawn_mirrors(const config::config& values) {
   std::string unused; // The start has validated the list.
-  mirror_options options;
+  mirror::mirror_options options;
   options.node = with_.disk.directory->identity().id;
   const auto reach = *tee_reach::parse(values.mirror.targets, unused, "mirror");
   options.source.dial = judged_dialer(reach, &client::dial);
@@ -403,7 +403,7 @@ void node_actors::spawn_mirrors(const config::config& values) {
   options.fetch_bytes = static_cast<std::uint32_t>(values.mirror.fetch_bytes);
   options.networks = networks_;
   options.answered = answered();
-  mirrors_ = system_->spawn<mirror_actor>(std::move(options), std::ref(mirror_metrics_));
+  mirrors_ = system_->spawn<mirror::mirror_actor>(std::move(options), std::ref(mirror_metrics_));
 }
 
 std::string node_actors::mirror_metrics_text() const {

@@ -137,7 +137,7 @@ class node_actors {
   lag_book lags_;
   share_board shares_;
   retention_holds holds_;
-  mirror_metrics mirror_metrics_;
+  mirror::mirror_metrics mirror_metrics_;
   remote_board remote_board_;
   std::unique_ptr<remote::service> remote_; ///< The pointer is null without [remote].
   std::optional<remote_reporter> remote_reporter_;

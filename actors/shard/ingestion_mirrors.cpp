@@ -7,7 +7,7 @@
 #include "actors/messages/replies.hpp"
 #include "actors/messages/start_messages.hpp"
 #include "actors/shard/shard_ingestion.hpp"
-#include "cluster/mirror/fetch_course.hpp"
+#include "cluster/mirror/fetcher.hpp"
 #include "cluster/mirror/mirror_frames.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
@@ -46,7 +46,7 @@ void shard_ingestion::follow_mirror_row(log_slot& slot) {
   const auto* row = find_mirrored(mirrors_.seen.view.get(), log).row;
   slot.refuses_clients = row != nullptr && (!row->stores_writes() ||
                                             (!row->link.empty() && !mirrors_.seen.was_current));
-  const bool checks = cluster::checks_transactions(row);
+  const bool checks = cluster::mirror::checks_transactions(row);
   if (std::exchange(slot.checks_transactions, checks) == checks)
     return;
   if (checks)
@@ -72,11 +72,12 @@ std::uint64_t shard_ingestion::judge_mirrored_gap(const log_slot& slot, const in
                                                   storage::producer_judgement& judged) const {
   const auto [row, partition] = find_mirrored(mirrors_.seen.view.get(), batch.log);
   const auto& producers = slot.appender.producers();
-  if (const auto repeated = cluster::repeated_copy(row, partition, producers, batch.producer)) {
+  if (const auto repeated =
+          cluster::mirror::repeated_copy(row, partition, producers, batch.producer)) {
     judged = *repeated;
     return 0;
   }
-  return cluster::sequence_jump(row, partition, producers, batch.producer).value_or(0);
+  return cluster::mirror::sequence_jump(row, partition, producers, batch.producer).value_or(0);
 }
 
 void shard_ingestion::report_jump(const incoming_batch& batch, std::uint64_t sequences) {
@@ -159,7 +160,7 @@ result<> shard_ingestion::trim_mirrored(log_slot& slot, const wire::mirror_log_r
   request.elapsed_ns = now.elapsed_ns;
   request.formats = runtime::level_of(options_.formats);
   const auto appended_at =
-      cluster::trim_mirrored(slot.appender, request, asked.offset, asked.overtaken);
+      cluster::mirror::trim_mirrored(slot.appender, request, asked.offset, asked.overtaken);
   if (!appended_at)
     return fail(appended_at.error().code == errc::exhausted ? errc::throttled
                                                             : appended_at.error().code);
@@ -186,8 +187,8 @@ bool shard_ingestion::may_answer(const mirror_requests::request& what) const {
     return true;
   // A new leader knows nothing about the source until its fetcher has tried the log.
   const auto progress = mirrors_.seen.view->board()->progress_of(what.asked.log);
-  return progress &&
-         cluster::has_reached_source(progress->is_fetching, progress->complete_ns, what.asked_ns);
+  return progress && cluster::mirror::has_reached_source(progress->is_fetching,
+                                                         progress->complete_ns, what.asked_ns);
 }
 
 void shard_ingestion::answer_mirror_requests() {

@@ -363,8 +363,8 @@ bool shard_ingestion::append(log_slot& slot, const incoming_batch& batch,
         batch.control || (is_group_log(batch.log) && cluster::ends_transaction(payload.front()));
   const auto append_now = [&] {
     return batch.mirrored
-               ? cluster::append_mirrored(slot.appender, request,
-                                          static_cast<std::int64_t>(batch.transaction_key))
+               ? cluster::mirror::append_mirrored(slot.appender, request,
+                                                  static_cast<std::int64_t>(batch.transaction_key))
                : slot.appender.append(request);
   };
   auto sealed_at = append_now();

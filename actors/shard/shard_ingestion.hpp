@@ -180,7 +180,7 @@ class shard_ingestion final : public runtime::lane_timer {
   struct mirror_state {
     /// This state of a log outlives its terms, and ends with the log.
     struct of_log {
-      cluster::mirror_permit permit{};
+      cluster::mirror::append_permit permit{};
       std::uint64_t trim_cookie = 0; ///< The deletion of this request may be uncommitted.
     };
     mirrors_seen seen{};

@@ -108,16 +108,16 @@ bool has_moved_all(const wire::mirror_list& list, std::string_view link) noexcep
 }
 
 std::string mirror_topic_remedy(const wire::mirror_topic_status& topic) {
-  return topic.trouble.is_set()
-             ? wire::mirror_remedy(topic.trouble.cause, topic.row.link, topic.row.name)
+  return topic.error.is_set()
+             ? wire::mirror_remedy(topic.error.cause, topic.row.link, topic.row.name)
              : std::string{};
 }
 
-std::string mirror_trouble_text(const wire::mirror_trouble& trouble) {
-  if (!trouble.is_set())
-    return trouble.detail;
-  return std::string{wire::to_text(trouble.cause)} + (trouble.detail.empty() ? "" : ": ") +
-         trouble.detail;
+std::string mirror_error_text(const wire::mirror_error& error) {
+  if (!error.is_set())
+    return error.detail;
+  return std::string{wire::to_text(error.cause)} + (error.detail.empty() ? "" : ": ") +
+         error.detail;
 }
 
 } // namespace lance::client

@@ -29,9 +29,9 @@ namespace lance::client {
 [[nodiscard]] bool needs_operator(const wire::mirror_topic& row) noexcept;
 /// Returns whether the link has rows in the list, and all of them are own or deleted.
 [[nodiscard]] bool has_moved_all(const wire::mirror_list& list, std::string_view link) noexcept;
-/// Returns the remedy for the topic's trouble, or an empty text if it has none.
+/// Returns the remedy for the topic's error, or an empty text if it has none.
 [[nodiscard]] std::string mirror_topic_remedy(const wire::mirror_topic_status& topic);
 /// Returns `CAUSE: DETAIL`, or one of them if the other is absent.
-[[nodiscard]] std::string mirror_trouble_text(const wire::mirror_trouble& trouble);
+[[nodiscard]] std::string mirror_error_text(const wire::mirror_error& error);
 
 } // namespace lance::client

@@ -44,29 +44,29 @@ class link_advisor {
   }
 
  private:
-  // A row's own trouble is that of a stopped topic or a failed operation, which lnc has reported.
+  // A row's own error is that of a stopped topic or a failed operation, which lnc has reported.
   void add_source() {
     auto made = problem_of("mirror_source", name_);
-    auto trouble = status_.facts.trouble;
+    auto error = status_.facts.error;
     std::string topic;
     for (const auto* each : topics_) {
-      if (!each->row.is_fetched() || !each->trouble.is_set() || each->trouble == each->row.trouble)
+      if (!each->row.is_fetched() || !each->error.is_set() || each->error == each->row.error)
         continue;
       made.topics.names.push_back(each->row.name);
-      if (!trouble.is_set()) {
-        trouble = each->trouble;
+      if (!error.is_set()) {
+        error = each->error;
         topic = each->row.name;
       }
     }
-    if (!trouble.is_set())
+    if (!error.is_set())
       return;
-    made.cause = mirror_sentence("the last attempt failed with " + mirror_trouble_text(trouble));
+    made.cause = mirror_sentence("the last attempt failed with " + mirror_error_text(error));
     // The remedy suggests a fail-over only if it gets a topic, and an own topic needs none.
     const auto awaits_source = [](const auto* each) { return !each->row.is_forked(); };
-    if (topic.empty() && trouble.cause == wire::mirror_cause::unreachable &&
+    if (topic.empty() && error.cause == wire::mirror_cause::unreachable &&
         std::ranges::any_of(topics_, awaits_source))
       topic = "TOPIC";
-    made.remedy = mirror_sentence(wire::mirror_remedy(trouble.cause, name_, topic));
+    made.remedy = mirror_sentence(wire::mirror_remedy(error.cause, name_, topic));
     if (has_moved_all(list_, name_)) {
       made.remedy += " All topics of the link are own.";
       made.commands.push_back({"If the source will not return", lnc_line("mirror delete", name_)});
@@ -185,7 +185,7 @@ class link_advisor {
         made.topics.names.push_back(row.name);
     }
     for (const auto& each : status_.facts.notes)
-      remarks.push_back(each.subject + ": " + mirror_trouble_text(each.trouble));
+      remarks.push_back(each.subject + ": " + mirror_error_text(each.error));
     if (remarks.empty())
       return;
     made.cause = mirror_sentence(remarks.front());
@@ -210,12 +210,12 @@ std::vector<wire::finding> stopped_mirrors(const wire::mirror_list& list) {
       stopped;
   for (const auto& each : list.topics)
     if (needs_operator(each.row))
-      stopped[{each.row.link, each.trouble.cause}].push_back(&each);
+      stopped[{each.row.link, each.error.cause}].push_back(&each);
   std::vector<wire::finding> found;
   found.reserve(stopped.size());
   for (const auto& [key, topics] : stopped) {
     const auto& first = *topics.front();
-    auto why = mirror_trouble_text(first.trouble);
+    auto why = mirror_error_text(first.error);
     if (why.ends_with('.'))
       why.pop_back();
     wire::finding made{

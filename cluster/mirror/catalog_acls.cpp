@@ -6,7 +6,7 @@
 #include "runtime/plant.hpp"
 #include "wire/byte_layout.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -17,7 +17,7 @@ wire::mirror_mark catalog_mark_of(const wire::acl& entry) {
   return {wire::mirror_mark_kind::acl, std::string{as_text(bytes)}};
 }
 
-std::set<wire::acl> catalog_marked_acls(const mirrors& table, const std::string& link) {
+std::set<wire::acl> marked_acls(const mirrors& table, const std::string& link) {
   std::set<wire::acl> marked;
   for (const auto& each : table.marks_of(link))
     if (each.kind == wire::mirror_mark_kind::acl)
@@ -67,8 +67,9 @@ copied_acls select_acls(std::span<const wire::acl> at_source, const mirrors& tab
   return selected;
 }
 
-mirror_result<std::vector<wire::mirror_note>>
-copy_acls(const std::string& link, const mirrors& table, mirror_source& source, mirror_site& site) {
+call_result<std::vector<wire::mirror_note>> copy_acls(const std::string& link, const mirrors& table,
+                                                      source_cluster& source,
+                                                      target_cluster& target) {
   const auto at_source = source.acls({}, -1);
   if (!at_source && at_source.error().cause == wire::mirror_cause::no_fence)
     return std::vector<wire::mirror_note>{
@@ -76,11 +77,11 @@ copy_acls(const std::string& link, const mirrors& table, mirror_source& source, 
   if (!at_source)
     return tl::unexpected{at_source.error()};
   auto wanted = select_acls(*at_source, table);
-  const auto stored = site.acls();
+  const auto stored = target.acls();
   if (!stored)
     return tl::unexpected{stored.error()};
   const std::set<wire::acl> present{stored->begin(), stored->end()};
-  const auto marked = catalog_marked_acls(table, link);
+  const auto marked = marked_acls(table, link);
 
   std::vector<wire::acl> added;
   std::vector<wire::acl> removed;
@@ -102,15 +103,15 @@ copy_acls(const std::string& link, const mirrors& table, mirror_source& source, 
   }
   if (!added.empty() || !removed.empty()) {
     // The update also confirms that the link still exists.
-    if (const auto updated = site.update(before); !updated)
+    if (const auto updated = target.update(before); !updated)
       return tl::unexpected{updated.error()};
-    if (const auto changed = site.change_acls(added, removed); !changed)
+    if (const auto changed = target.change_acls(added, removed); !changed)
       return tl::unexpected{changed.error()};
   }
   if (!after.unmarked.empty())
-    if (const auto updated = site.update(after); !updated)
+    if (const auto updated = target.update(after); !updated)
       return tl::unexpected{updated.error()};
   return std::move(wanted.notes);
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,16 +1,16 @@
 // One round copies the ACLs of a link. The link marks an ACL before it adds it, and removes only
 // what it has marked, so an operator's own ACLs stay whatever the source does.
 //
-// The functions act only through the source and the site, on the thread that owns them.
+// The functions act only through the source and the target, on the thread that owns them.
 #pragma once
 
 #include <span>
 #include <string_view>
 #include <vector>
 
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// Returns false once the link has topics and all of them are own. From then on this cluster
 /// decides on its ACLs and users, so a source that comes back changes none.
@@ -29,7 +29,9 @@ struct copied_acls {
 /// Selects the ACLs of the source that a link copies.
 [[nodiscard]] copied_acls select_acls(std::span<const wire::acl> at_source, const mirrors& table);
 
-[[nodiscard]] mirror_result<std::vector<wire::mirror_note>>
-copy_acls(const std::string& link, const mirrors& table, mirror_source& source, mirror_site& site);
+[[nodiscard]] call_result<std::vector<wire::mirror_note>> copy_acls(const std::string& link,
+                                                                    const mirrors& table,
+                                                                    source_cluster& source,
+                                                                    target_cluster& target);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -11,7 +11,7 @@
 #include "wire/remote_settings.hpp"
 #include "wire/retention_rule.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -34,13 +34,13 @@ bool is_neutral_setting(std::string_view name, std::string_view value) noexcept 
 }
 
 std::string why_left_out(std::string_view name, std::string_view value,
-                         std::optional<std::uint32_t> replicas, mirror_tiering tiering) {
+                         std::optional<std::uint32_t> replicas, tiering_support tiering) {
   const auto* known = wire::find_setting(name);
   if (known == nullptr || name == wire::keep_for_setting)
     return "topics have no such setting here";
   if (name.ends_with(".throttled.replicas"))
     return "the list names brokers of the source";
-  if (wire::is_for_tiering(name) && tiering == mirror_tiering::no_bucket)
+  if (wire::is_for_tiering(name) && tiering == tiering_support::no_bucket)
     return "this cluster has no bucket";
   if (value.empty() || value != wire::mirror_text(value, wire::setting_value_bytes_max))
     return "the value is empty, too long, or no text";
@@ -61,13 +61,13 @@ std::string why_left_out(std::string_view name, std::string_view value,
 
 } // namespace
 
-judged_settings judge_settings(const wire::topic_settings& effective,
-                               std::optional<std::uint32_t> replicas, mirror_tiering tiering) {
-  judged_settings judged;
+selected_settings select_settings(const wire::topic_settings& effective,
+                                  std::optional<std::uint32_t> replicas, tiering_support tiering) {
+  selected_settings chosen;
   const auto leave_out = [&](std::string_view name, std::string_view value,
                              const std::string& why) {
-    if (judged.left_out.size() < wire::mirror_notes_max)
-      judged.left_out.push_back(wire::mirror_text(
+    if (chosen.left_out.size() < wire::mirror_notes_max)
+      chosen.left_out.push_back(wire::mirror_text(
           std::string{name} + "=" + wire::mirror_text(value, 64) + ": " + why, 255));
   };
   for (const auto& each : effective) {
@@ -79,36 +79,36 @@ judged_settings judge_settings(const wire::topic_settings& effective,
     if (const auto why = why_left_out(each.name, value, replicas, tiering); !why.empty())
       leave_out(each.name, value, why);
     else
-      wire::set(judged.kept, each.name, value);
+      wire::set(chosen.kept, each.name, value);
   }
   // Each value is valid alone, but some can contradict each other.
-  if (const auto flaw = wire::compaction_flaw_of({}, judged.kept); !flaw.empty()) {
+  if (const auto flaw = wire::compaction_flaw_of({}, chosen.kept); !flaw.empty()) {
     constexpr std::string_view lag = "max.compaction.lag.ms";
-    leave_out(lag, wire::value_of(judged.kept, lag), flaw);
-    std::erase_if(judged.kept, [&](const wire::topic_setting& each) { return each.name == lag; });
+    leave_out(lag, wire::value_of(chosen.kept, lag), flaw);
+    std::erase_if(chosen.kept, [&](const wire::topic_setting& each) { return each.name == lag; });
   }
   const auto drop_tiering = [&] {
-    std::erase_if(judged.kept, [](const auto& each) { return wire::is_for_tiering(each.name); });
+    std::erase_if(chosen.kept, [](const auto& each) { return wire::is_for_tiering(each.name); });
   };
-  if (const auto flaw = wire::remote_flaw_of(judged.kept, {}); !flaw.empty()) {
+  if (const auto flaw = wire::remote_flaw_of(chosen.kept, {}); !flaw.empty()) {
     leave_out(wire::remote_enable_setting, "true", flaw);
     drop_tiering();
   }
-  if (tiering != mirror_tiering::in_use || wire::is_tiered(judged.kept))
-    return judged;
+  if (tiering != tiering_support::in_use || wire::is_tiered(chosen.kept))
+    return chosen;
   // The remote part here may have records that the source still has on its disks. It therefore
   // stays until the source deletes them. Compaction excludes tiering, so a topic that is to be
   // compacted ends its tiering.
-  if (wire::is_compacted(judged.kept)) {
-    wire::set(judged.kept, wire::remote_delete_setting, "true");
-    return judged;
+  if (wire::is_compacted(chosen.kept)) {
+    wire::set(chosen.kept, wire::remote_delete_setting, "true");
+    return chosen;
   }
   leave_out(wire::remote_enable_setting, "false",
             "the topic keeps its records in the bucket here, and uploads no more");
   drop_tiering();
-  wire::set(judged.kept, wire::remote_enable_setting, "true");
-  wire::set(judged.kept, wire::remote_copy_disable_setting, "true");
-  return judged;
+  wire::set(chosen.kept, wire::remote_enable_setting, "true");
+  wire::set(chosen.kept, wire::remote_copy_disable_setting, "true");
+  return chosen;
 }
 
 void add_retention_rule(wire::topic_settings& kept, const wire::topic_settings& effective,
@@ -121,4 +121,4 @@ void add_retention_rule(wire::topic_settings& kept, const wire::topic_settings& 
     wire::set(kept, wire::retention_rule_setting, wire::at_most_rule);
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

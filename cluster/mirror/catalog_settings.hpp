@@ -8,12 +8,12 @@
 
 #include "wire/topic_settings.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// The value says how far this cluster can tier the mirrored topic.
-enum class mirror_tiering : std::uint8_t { no_bucket, possible, in_use };
+enum class tiering_support : std::uint8_t { no_bucket, possible, in_use };
 
-struct judged_settings {
+struct selected_settings {
   wire::topic_settings kept{};
   std::vector<std::string> left_out{}; ///< The texts fit into wire::mirror_topic::left_out.
 };
@@ -21,13 +21,13 @@ struct judged_settings {
 /// `effective` has all settings of the source, with its defaults. A value that means the same here
 /// without being stored is in neither list. `replicas` is the number of the topic's replicas here,
 /// if it is known.
-[[nodiscard]] judged_settings judge_settings(const wire::topic_settings& effective,
-                                             std::optional<std::uint32_t> replicas,
-                                             mirror_tiering tiering = mirror_tiering::no_bucket);
+[[nodiscard]] selected_settings
+select_settings(const wire::topic_settings& effective, std::optional<std::uint32_t> replicas,
+                tiering_support tiering = tiering_support::no_bucket);
 
 /// Gives a size limit in `kept` the meaning that it has at the source. LANCE before 0.6.0 reports
 /// no rule, so the mirror gets none, and has an upper limit too.
 void add_retention_rule(wire::topic_settings& kept, const wire::topic_settings& effective,
                         bool is_from_lance);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

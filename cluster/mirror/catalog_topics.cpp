@@ -8,7 +8,7 @@
 #include "runtime/formats.hpp"
 #include "wire/remote_settings.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -18,14 +18,14 @@ using wire::mirror_cause;
 constexpr std::int32_t catalog_epoch_max =
     std::numeric_limits<std::int32_t>::max() - 64 * wire::mirror_epoch_margin;
 
-std::int32_t catalog_greatest_epoch(const source_topic& topic) noexcept {
+std::int32_t greatest_epoch(const source_topic& topic) noexcept {
   std::int32_t greatest = 0;
   for (const auto& each : topic.partitions)
     greatest = std::max(greatest, each.epoch);
   return greatest;
 }
 
-wire::mirror_trouble catalog_too_wide(const source_topic& topic) {
+wire::mirror_error too_wide(const source_topic& topic) {
   return {mirror_cause::too_many_partitions,
           topic.name + " has " + std::to_string(topic.partitions.size()) +
               " partitions at the source, and a mirrored topic has at most 1,024"};
@@ -50,8 +50,8 @@ class catalog_planner {
     }
     if (!row.is_fetched())
       return;
-    if (topic.trouble.is_set())
-      return note(topic.name, topic.trouble);
+    if (topic.error.is_set())
+      return note(topic.name, topic.error);
     // A stop would drop the offsets that a recopy has saved, so it waits for the recopy's end.
     const bool may_stop = row.step != wire::mirror_step::restoring;
     const bool has_new_id = !row.uuid.empty() && !topic.uuid.empty() && row.uuid != topic.uuid;
@@ -59,12 +59,12 @@ class catalog_planner {
       return stop(row, {mirror_cause::recreated, topic.name + " has the id " + topic.uuid +
                                                      " at the source, and had " + row.uuid});
     if (may_stop && topic.partitions.size() > wire::mirror_partitions_max)
-      return stop(row, catalog_too_wide(topic));
+      return stop(row, too_wide(topic));
     selected.push_back({&topic, &row});
   }
 
   /// Plans the row and the shape of a selected topic.
-  void shape(std::size_t index, const mirror_result<wire::topic_settings>& effective,
+  void shape(std::size_t index, const call_result<wire::topic_settings>& effective,
              bool is_from_lance) {
     const auto& [topic, stored] = selected[index];
     const auto local = tables_.topics.find(topic->name);
@@ -75,22 +75,22 @@ class catalog_planner {
       return;
     const auto replicas =
         exists ? std::optional{local->second.replicas} : mirrored_replicas(tables_);
-    const auto tiering = exists && wire::is_tiered(local->second.settings) ? mirror_tiering::in_use
-                         : tables_.has_bucket ? mirror_tiering::possible
-                                              : mirror_tiering::no_bucket;
-    auto judged = effective ? judge_settings(*effective, replicas, tiering)
-                            : judged_settings{local->second.settings, stored->left_out};
+    const auto tiering = exists && wire::is_tiered(local->second.settings) ? tiering_support::in_use
+                         : tables_.has_bucket ? tiering_support::possible
+                                              : tiering_support::no_bucket;
+    auto chosen = effective ? select_settings(*effective, replicas, tiering)
+                            : selected_settings{local->second.settings, stored->left_out};
     if (effective && tables_.formats >= runtime::retention_rule_level)
-      add_retention_rule(judged.kept, *effective, is_from_lance);
-    if (!replicas && wire::number_in(wire::value_of(judged.kept, "min.insync.replicas")) > 1)
+      add_retention_rule(chosen.kept, *effective, is_from_lance);
+    if (!replicas && wire::number_in(wire::value_of(chosen.kept, "min.insync.replicas")) > 1)
       guessed_.insert(topic->name);
     const auto had = exists ? local->second.logs.size() : 0;
     const auto partitions =
         std::max(had, std::min(topic->partitions.size(), wire::mirror_partitions_max));
     auto row = stored != nullptr ? *stored : new_row(*topic);
-    row.left_out = judged.left_out;
+    row.left_out = chosen.left_out;
     // A recopy in a LANCE source raises its epochs by a whole margin, and keeps the topic's id.
-    if (const auto epoch = catalog_greatest_epoch(*topic);
+    if (const auto epoch = greatest_epoch(*topic);
         epoch > std::max(row.epoch_base - wire::mirror_epoch_margin / 2, row.source_epoch) &&
         std::max(epoch, row.epoch_base) <= catalog_epoch_max)
       row.source_epoch = epoch;
@@ -100,8 +100,8 @@ class catalog_planner {
       ++row.revision;
       changes_.rows.push_back(std::move(row));
     }
-    if (!exists || had != partitions || local->second.settings != judged.kept)
-      changes_.shapes.push_back({topic->name, static_cast<std::uint32_t>(partitions), judged.kept});
+    if (!exists || had != partitions || local->second.settings != chosen.kept)
+      changes_.shapes.push_back({topic->name, static_cast<std::uint32_t>(partitions), chosen.kept});
   }
 
   void note_unlisted(const source_catalog& catalog, std::span<const std::string> only) {
@@ -115,28 +115,28 @@ class catalog_planner {
         note(name, {mirror_cause::not_listed, "the source does not list " + name});
   }
 
-  mirror_result<catalog_round> commit(const std::string& cluster, mirror_site& site) {
+  call_result<catalog_round> commit(const std::string& cluster, target_cluster& target) {
     if (link_.source_cluster.empty())
       changes_.source_cluster = cluster;
     if (changes_.source_cluster.empty() && changes_.rows.empty() && changes_.shapes.empty())
       return std::move(round_);
-    const auto updated = site.update(changes_);
+    const auto updated = target.update(changes_);
     if (!updated)
       return tl::unexpected{updated.error()};
     // The refusal of a row also refuses the topic's shape, without a cause. Only a refusal that has
     // no cause at all means that the row has changed meanwhile, so that another round helps.
     std::set<std::string_view> explained;
     for (const auto& each : updated->refused)
-      if (each.trouble.is_set())
+      if (each.error.is_set())
         explained.insert(each.subject);
     for (const auto& each : updated->refused) {
       guessed_.erase(each.subject);
-      if (each.trouble.is_set())
-        note(each.subject, each.trouble);
+      if (each.error.is_set())
+        note(each.subject, each.error);
       else if (!explained.contains(each.subject))
         round_.incomplete = true;
     }
-    // The next round knows the replicas of the new topics, and judges min.insync.replicas by them.
+    // The next round knows the replicas of the new topics, and checks min.insync.replicas by them.
     round_.incomplete = round_.incomplete || !guessed_.empty();
     return std::move(round_);
   }
@@ -157,7 +157,7 @@ class catalog_planner {
   }
 
   [[nodiscard]] wire::mirror_topic new_row(const source_topic& topic) const {
-    const auto base = catalog_greatest_epoch(topic) + wire::mirror_epoch_margin;
+    const auto base = greatest_epoch(topic) + wire::mirror_epoch_margin;
     return {.name = topic.name,
             .link = link_.name,
             .uuid = topic.uuid,
@@ -165,16 +165,16 @@ class catalog_planner {
             .first_epoch_base = base};
   }
 
-  void stop(wire::mirror_topic row, const wire::mirror_trouble& why) {
+  void stop(wire::mirror_topic row, const wire::mirror_error& why) {
     ++row.revision;
     row.state = wire::mirror_state::stopped;
     row.step = wire::mirror_step::none;
-    row.trouble = {why.cause, wire::mirror_text(why.detail)};
+    row.error = {why.cause, wire::mirror_text(why.detail)};
     note(row.name, why);
     changes_.rows.push_back(std::move(row));
   }
 
-  void note(const std::string& topic, const wire::mirror_trouble& why) {
+  void note(const std::string& topic, const wire::mirror_error& why) {
     round_.incomplete = round_.incomplete || why.cause == mirror_cause::unreachable;
     if (round_.notes.size() < wire::mirror_link_notes_max)
       round_.notes.push_back(
@@ -190,16 +190,16 @@ class catalog_planner {
 
 } // namespace
 
-wire::mirror_trouble why_not_mirrored(const source_topic& topic) {
-  if (topic.trouble.is_set())
-    return topic.trouble;
+wire::mirror_error why_not_mirrored(const source_topic& topic) {
+  if (topic.error.is_set())
+    return topic.error;
   if (topic.partitions.size() > wire::mirror_partitions_max)
-    return catalog_too_wide(topic);
+    return too_wide(topic);
   // A source tells the epochs of a topic reliably only once the topic has a leader.
   if (std::ranges::all_of(topic.partitions,
                           [](const source_leader& each) { return each.broker < 0; }))
     return {mirror_cause::unreachable, "no partition of " + topic.name + " has a leader"};
-  if (catalog_greatest_epoch(topic) > catalog_epoch_max)
+  if (greatest_epoch(topic) > catalog_epoch_max)
     return {mirror_cause::bad_answer,
             "the leader epochs of " + topic.name + " leave no room for higher ones"};
   return {};
@@ -211,17 +211,17 @@ std::optional<std::uint32_t> mirrored_replicas(const mirror_tables& tables) noex
   return tables.topics.begin()->second.replicas;
 }
 
-mirror_result<catalog_round> copy_topics(const wire::mirror_link& link, const mirror_tables& tables,
-                                         std::span<const std::string> only, mirror_source& source,
-                                         mirror_site& site) {
+call_result<catalog_round> copy_topics(const wire::mirror_link& link, const mirror_tables& tables,
+                                       std::span<const std::string> only, source_cluster& source,
+                                       target_cluster& target) {
   const auto catalog = source.catalog(only);
   if (!catalog)
     return tl::unexpected{catalog.error()};
   if (!link.source_cluster.empty() && catalog->cluster != link.source_cluster)
-    return tl::unexpected{wire::mirror_trouble{
-        mirror_cause::other_cluster,
-        wire::mirror_text("the cluster '" + catalog->cluster + "' answers, and the link has '" +
-                          link.source_cluster + "'")}};
+    return tl::unexpected{wire::mirror_error{mirror_cause::other_cluster,
+                                             wire::mirror_text("the cluster '" + catalog->cluster +
+                                                               "' answers, and the link has '" +
+                                                               link.source_cluster + "'")}};
   catalog_planner planner{link, tables};
   for (const auto& each : catalog->topics)
     planner.select(each);
@@ -235,7 +235,7 @@ mirror_result<catalog_round> copy_topics(const wire::mirror_link& link, const mi
       planner.shape(index, effective.at(index), is_lance_cluster(catalog->cluster));
   }
   planner.note_unlisted(*catalog, only);
-  return planner.commit(catalog->cluster, site);
+  return planner.commit(catalog->cluster, target);
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -6,22 +6,22 @@
 
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
 /// A blank batch takes up to 2^31 offsets, so a real gap needs far fewer batches than this bound.
 constexpr int history_blanks_max = 256;
 
-// A lower epoch in the answer means that the source has no batch of the tail's epoch.
-bool history_lacks_epoch(const copied_tail& tail, const source_epoch_end& answer) noexcept {
-  return !tail.is_returned && answer.epoch >= 0 && answer.epoch < tail.epoch;
+// A lower epoch in the response means that the source has no batch of the tail's epoch.
+bool lacks_epoch(const copied_tail& tail, const source_epoch_end& response) noexcept {
+  return !tail.is_returned && response.epoch >= 0 && response.epoch < tail.epoch;
 }
 
 // Returns the last batch of each log that is not blank. Batches below the row's `returned` count as
 // not from the source. Each round reads one batch of every log whose tail is still unknown.
-mirror_results<copied_tail> history_tails_of(mirror_site& site, std::span<const tail_search> logs) {
-  mirror_results<copied_tail> tails(logs.size());
+call_results<copied_tail> tails_of(target_cluster& target, std::span<const tail_search> logs) {
+  call_results<copied_tail> tails(logs.size());
   std::vector<std::int64_t> ends;
   ends.reserve(logs.size());
   for (const auto& each : logs)
@@ -30,7 +30,7 @@ mirror_results<copied_tail> history_tails_of(mirror_site& site, std::span<const 
   std::iota(unknown.begin(), unknown.end(), std::size_t{0});
   for (int blanks = 0; !unknown.empty(); ++blanks) {
     std::vector<std::size_t> asking;
-    std::vector<site_place> places;
+    std::vector<target_place> places;
     for (const auto at : unknown) {
       const auto& each = logs[at];
       const auto floor = std::max(each.extent.start, returned_end(*each.row, each.partition));
@@ -42,7 +42,7 @@ mirror_results<copied_tail> history_tails_of(mirror_site& site, std::span<const 
       }
     }
     unknown.clear();
-    const auto heads = site.read_heads(places);
+    const auto heads = target.read_heads(places);
     for (std::size_t i = 0; i < asking.size(); ++i) {
       const auto at = asking[i];
       if (!heads[i]) {
@@ -67,13 +67,14 @@ mirror_results<copied_tail> history_tails_of(mirror_site& site, std::span<const 
 }
 
 // Returns the end of the last batch whose epoch is at most `epoch`. Epochs ascend within a log.
-mirror_result<std::int64_t> history_end_of(mirror_site& site, tail_search log, std::int32_t epoch) {
+call_result<std::int64_t> epoch_end_in_copy(target_cluster& target, tail_search log,
+                                            std::int32_t epoch) {
   auto low = log.extent.start;
   auto high = log.extent.end;
   while (low < high) {
     const auto middle = high - (high - low) / 2;
     log.extent.end = middle;
-    const auto tails = history_tails_of(site, {&log, 1});
+    const auto tails = tails_of(target, {&log, 1});
     if (!tails.front())
       return tl::unexpected{tails.front().error()};
     if (tails.front()->epoch <= epoch)
@@ -86,9 +87,9 @@ mirror_result<std::int64_t> history_end_of(mirror_site& site, tail_search log, s
 
 } // namespace
 
-mirror_results<copied_tail> find_checked_tails(mirror_site& site,
-                                               std::span<const tail_search> logs) {
-  auto tails = history_tails_of(site, logs);
+call_results<copied_tail> find_checked_tails(target_cluster& target,
+                                             std::span<const tail_search> logs) {
+  auto tails = tails_of(target, logs);
   for (std::size_t at = 0; at < logs.size(); ++at) {
     const auto& each = logs[at];
     auto& tail = tails[at];
@@ -102,25 +103,26 @@ mirror_results<copied_tail> find_checked_tails(mirror_site& site,
   return tails;
 }
 
-bool is_truncated(const copied_tail& tail, const source_epoch_end& answer) noexcept {
-  return answer.end >= 0 && (answer.end < tail.end || history_lacks_epoch(tail, answer));
+bool is_truncated(const copied_tail& tail, const source_epoch_end& response) noexcept {
+  return response.end >= 0 && (response.end < tail.end || lacks_epoch(tail, response));
 }
 
-mirror_results<std::int64_t> find_partings(mirror_source& source, mirror_site& site,
-                                           const wire::mirror_topic& row,
-                                           const std::vector<log_id>& logs) {
+call_results<std::int64_t> find_partings(source_cluster& source, target_cluster& target,
+                                         const wire::mirror_topic& row,
+                                         const std::vector<log_id>& logs) {
   const copied_topic topic{&row, logs};
-  return std::move(find_partings(source, site, std::span{&topic, 1}).front());
+  return std::move(find_partings(source, target, std::span{&topic, 1}).front());
 }
 
-std::vector<mirror_results<std::int64_t>> find_partings(mirror_source& source, mirror_site& site,
-                                                        std::span<const copied_topic> topics) {
+std::vector<call_results<std::int64_t>> find_partings(source_cluster& source,
+                                                      target_cluster& target,
+                                                      std::span<const copied_topic> topics) {
   std::vector<log_id> all;
   for (const auto& topic : topics)
     all.insert(all.end(), topic.logs.begin(), topic.logs.end());
-  const auto extents = all.empty() ? std::vector<result<site_extent>>{} : site.extents(all);
+  const auto extents = all.empty() ? std::vector<result<target_extent>>{} : target.extents(all);
 
-  std::vector<mirror_results<std::int64_t>> partings;
+  std::vector<call_results<std::int64_t>> partings;
   partings.reserve(topics.size());
   std::vector<tail_search> logs;
   std::vector<std::size_t> topic_of_log;
@@ -130,7 +132,7 @@ std::vector<mirror_results<std::int64_t>> find_partings(mirror_source& source, m
     auto& found = partings.emplace_back(topic.logs.size(), std::int64_t{-1});
     for (std::uint32_t at = 0; at < topic.logs.size(); ++at, ++next) {
       if (!extents[next]) {
-        found[at] = tl::unexpected{wire::mirror_trouble{
+        found[at] = tl::unexpected{wire::mirror_error{
             wire::mirror_cause::local_failure,
             "partition " + std::to_string(at) + " of this cluster does not tell its end"}};
         continue;
@@ -143,7 +145,7 @@ std::vector<mirror_results<std::int64_t>> find_partings(mirror_source& source, m
     }
   }
 
-  const auto tails = find_checked_tails(site, logs);
+  const auto tails = find_checked_tails(target, logs);
   std::vector<source_epoch> asked;
   std::vector<std::size_t> checked;
   for (std::size_t at = 0; at < logs.size(); ++at) {
@@ -159,19 +161,19 @@ std::vector<mirror_results<std::int64_t>> find_partings(mirror_source& source, m
   }
   if (asked.empty())
     return partings;
-  const auto answers = source.epoch_ends(asked);
+  const auto responses = source.epoch_ends(asked);
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto at = checked[i];
-    const auto& answer = answers[i];
+    const auto& response = responses[i];
     auto& parting = partings[topic_of_log[at]][logs[at].partition];
-    if (!answer)
-      parting = tl::unexpected{answer.error()};
-    else if (history_lacks_epoch(*tails[at], *answer))
-      parting = history_end_of(site, logs[at], answer->epoch).map([&](std::int64_t end) {
-        return std::min(end, answer->end);
+    if (!response)
+      parting = tl::unexpected{response.error()};
+    else if (lacks_epoch(*tails[at], *response))
+      parting = epoch_end_in_copy(target, logs[at], response->epoch).map([&](std::int64_t end) {
+        return std::min(end, response->end);
       });
-    else if (is_truncated(*tails[at], *answer))
-      parting = answer->end;
+    else if (is_truncated(*tails[at], *response))
+      parting = response->end;
   }
   return partings;
 }
@@ -180,4 +182,4 @@ std::int64_t returned_end(const wire::mirror_topic& row, std::uint32_t partition
   return partition < row.partitions.size() ? row.partitions[partition].returned : -1;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,5 +1,5 @@
 // These functions compare the batches that a log has copied with the leader epochs of the source,
-// to find a truncation. The functions block as the calls of the source and the site do.
+// to find a truncation. The functions block as the calls of the source and the target do.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "cluster/mirror/mirror_site.hpp"
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// These facts describe the last batch of a log that came from the source.
 struct copied_tail {
@@ -25,32 +25,33 @@ struct tail_search {
   const wire::mirror_topic* row = nullptr;
   std::uint32_t partition = 0;
   log_id log{};
-  site_extent extent{};
+  target_extent extent{};
 };
 /// Reads all logs together, backwards from the ends of their extents. The row's `returned` is the
 /// tail until a later batch has an epoch.
-[[nodiscard]] mirror_results<copied_tail> find_checked_tails(mirror_site& site,
-                                                             std::span<const tail_search> logs);
+[[nodiscard]] call_results<copied_tail> find_checked_tails(target_cluster& target,
+                                                           std::span<const tail_search> logs);
 
-/// Returns true if the source's answer for the tail's epoch shows that it has lost the tail.
-[[nodiscard]] bool is_truncated(const copied_tail& tail, const source_epoch_end& answer) noexcept;
+/// Returns true if the source's response for the tail's epoch shows that it has lost the tail.
+[[nodiscard]] bool is_truncated(const copied_tail& tail, const source_epoch_end& response) noexcept;
 
 /// Returns for each partition the offset at which the logs part, or -1 where they do not. The
 /// source needs a catalog of the topic. A forked log is compared up to its fork.
-[[nodiscard]] mirror_results<std::int64_t> find_partings(mirror_source& source, mirror_site& site,
-                                                         const wire::mirror_topic& row,
-                                                         const std::vector<log_id>& logs);
+[[nodiscard]] call_results<std::int64_t> find_partings(source_cluster& source,
+                                                       target_cluster& target,
+                                                       const wire::mirror_topic& row,
+                                                       const std::vector<log_id>& logs);
 
 struct copied_topic {
   const wire::mirror_topic* row = nullptr;
   std::span<const log_id> logs{};
 };
-/// Returns the partings of several topics, and asks the source and the site about all together.
-[[nodiscard]] std::vector<mirror_results<std::int64_t>>
-find_partings(mirror_source& source, mirror_site& site, std::span<const copied_topic> topics);
+/// Returns the partings of several topics, and asks the source and the target about all together.
+[[nodiscard]] std::vector<call_results<std::int64_t>>
+find_partings(source_cluster& source, target_cluster& target, std::span<const copied_topic> topics);
 
 /// Returns mirror_fork::returned of a partition, or -1.
 [[nodiscard]] std::int64_t returned_end(const wire::mirror_topic& row,
                                         std::uint32_t partition) noexcept;
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

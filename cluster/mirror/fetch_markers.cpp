@@ -7,44 +7,44 @@
 #include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
-wire::kafka::batch_head markers_head_of(const mirror_frame& frame) noexcept {
+wire::kafka::batch_head head_of(const mirror_frame& frame) noexcept {
   return wire::kafka::read_batch_head(frame.payload().data());
 }
 
-bool markers_has_records(const wire::kafka::batch_head& head) noexcept {
+bool has_records(const wire::kafka::batch_head& head) noexcept {
   return head.transactional && !head.control && !head.is_blank();
 }
 
 // Returns how many offsets at the front of the frame may have had a marker.
-std::int64_t markers_room_in(const mirror_frame& frame) noexcept {
-  const auto head = markers_head_of(frame);
+std::int64_t room_in(const mirror_frame& frame) noexcept {
+  const auto head = head_of(frame);
   const bool is_filler = head.producer < 0 && (head.control || head.is_blank());
   return is_filler ? std::int64_t{frame.count} : head.base_offset - frame.from;
 }
 
-void markers_keep_front(framed_batches& framed, std::size_t frames) {
+void keep_front(framed_batches& framed, std::size_t frames) {
   framed.end = framed.frames[frames].from;
   framed.frames.resize(frames);
-  framed.trouble = {};
+  framed.error = {};
   framed.last_epoch = -1;
   for (const auto& each : framed.frames)
-    framed.last_epoch = std::max(framed.last_epoch, markers_head_of(each).leader_epoch);
+    framed.last_epoch = std::max(framed.last_epoch, head_of(each).leader_epoch);
 }
 
 // Returns true if the log has no open transaction. Otherwise a review begins, or a pause.
-bool markers_none_open(fetch_context& with, fetch_partition& part) {
+bool none_open(fetch_context& with, fetch_partition& part) {
   if (!part.appends.empty()) {
-    part.pause.fail(with.site.steady_ns());
+    part.pause.fail(with.target.steady_ns());
     return false;
   }
   auto& cursor = *part.cursor;
   const wire::mirror_log_request request{.log = part.shown.log,
                                          .verb = wire::mirror_log_verb::inspect};
-  const auto log = with.site.ask_logs({&request, 1}).front();
+  const auto log = with.target.ask_logs({&request, 1}).front();
   if (!log || log->in_term != cursor.in_term || log->end != cursor.next) {
     with.reopen(part, log ? errc::not_leader : log.error().code);
     return false;
@@ -59,8 +59,8 @@ bool markers_none_open(fetch_context& with, fetch_partition& part) {
 }
 
 // Returns at most `room` markers. The remaining transactions get theirs in the next gap.
-std::vector<mirror_frame> markers_of(const fetch_review& review, std::int64_t from,
-                                     std::int64_t room, std::int64_t time_ms) {
+std::vector<mirror_frame> marker_frame_of(const fetch_review& review, std::int64_t from,
+                                          std::int64_t room, std::int64_t time_ms) {
   std::vector<mirror_frame> frames;
   for (const auto& each : review.open) {
     if (each.found == fetch_review::finding::unchanged || std::ssize(frames) == room)
@@ -78,25 +78,24 @@ std::vector<mirror_frame> markers_of(const fetch_review& review, std::int64_t fr
   return frames;
 }
 
-void markers_treat_gap(fetch_context& with, fetch_partition& part, framed_batches& framed) {
+void treat_gap(fetch_context& with, fetch_partition& part, framed_batches& framed) {
   const auto review = std::exchange(part.cursor->review, std::nullopt);
-  const auto gap = std::ranges::find_if(
-      framed.frames, [](const mirror_frame& each) { return markers_room_in(each) > 0; });
+  const auto gap = std::ranges::find_if(framed.frames,
+                                        [](const mirror_frame& each) { return room_in(each) > 0; });
   if (gap == framed.frames.end())
     return;
   if (gap != framed.frames.begin())
-    return markers_keep_front(framed, static_cast<std::size_t>(gap - framed.frames.begin()));
+    return keep_front(framed, static_cast<std::size_t>(gap - framed.frames.begin()));
   if (!review) {
-    if (!markers_none_open(with, part))
-      markers_keep_front(framed, 0);
+    if (!none_open(with, part))
+      keep_front(framed, 0);
     return;
   }
   // The markers take the time of the next batch, so they change no search by time.
-  auto markers =
-      markers_of(*review, gap->from, markers_room_in(*gap), markers_head_of(*gap).first_timestamp);
+  auto markers = marker_frame_of(*review, gap->from, room_in(*gap), head_of(*gap).first_timestamp);
   if (markers.empty())
     return;
-  markers_keep_front(framed, 0);
+  keep_front(framed, 0);
   framed.end += std::ssize(markers);
   framed.frames = std::move(markers);
 }
@@ -107,26 +106,25 @@ void restore_markers(fetch_context& with, fetch_partition& part, framed_batches&
   if (framed.frames.empty() || !is_lance_cluster(with.link_row().source_cluster))
     return;
   if (part.cursor->may_have_open)
-    markers_treat_gap(with, part, framed);
+    treat_gap(with, part, framed);
   for (const auto& each : framed.frames)
-    if (const auto head = markers_head_of(each);
-        markers_has_records(head) && head.leader_epoch >= 0)
+    if (const auto head = head_of(each); has_records(head) && head.leader_epoch >= 0)
       part.cursor->may_have_open = true;
 }
 
-mirror_result<> review_transactions(fetch_cursor& cursor, const source_records& answer) {
+call_result<> review_transactions(fetch_cursor& cursor, const source_records& response) {
   using finding = fetch_review::finding;
   auto& review = *cursor.review;
-  auto from = answer.asked.offset; // The first batch may begin below the source's start.
-  if (answer.batches.size() >= wire::kafka::batch_head_bytes)
-    from = std::clamp<std::int64_t>(wire::kafka::read_batch_head(answer.batches.data()).base_offset,
-                                    0, from);
-  const auto framed = frame_batches(answer.batches, from);
-  if (framed.trouble.is_set() && framed.frames.empty())
-    return tl::unexpected{framed.trouble};
+  auto from = response.asked.offset; // The first batch may begin below the source's start.
+  if (response.batches.size() >= wire::kafka::batch_head_bytes)
+    from = std::clamp<std::int64_t>(
+        wire::kafka::read_batch_head(response.batches.data()).base_offset, 0, from);
+  const auto framed = frame_batches(response.batches, from);
+  if (framed.error.is_set() && framed.frames.empty())
+    return tl::unexpected{framed.error};
   for (const auto& frame : framed.frames) {
-    const auto head = markers_head_of(frame);
-    if (!markers_has_records(head) || head.base_offset >= cursor.next)
+    const auto head = head_of(frame);
+    if (!has_records(head) || head.base_offset >= cursor.next)
       continue;
     for (auto& each : review.open)
       if (each.producer == head.producer && each.found == finding::nothing &&
@@ -139,4 +137,4 @@ mirror_result<> review_transactions(fetch_cursor& cursor, const source_records& 
   return {};
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -4,19 +4,19 @@
 // committed if the source still has such a batch of it. Otherwise an abort hides only records that
 // compaction has removed.
 //
-// The course's thread calls the functions, which block as the calls of the site do.
+// The fetcher's thread calls the functions, which block as the calls of the target do.
 #pragma once
 
 #include "cluster/mirror/fetch_partition.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// Takes the frames for the cursor's end, and leaves those that the log may append. Before a gap
 /// the function cuts them, begins a review, or puts markers in their place.
 void restore_markers(fetch_context& with, fetch_partition& part, framed_batches& framed);
 
-/// Takes the answer to a Fetch of the cursor's review. Errors: those of frame_batches().
-[[nodiscard]] mirror_result<> review_transactions(fetch_cursor& cursor,
-                                                  const source_records& answer);
+/// Takes the response to a Fetch of the cursor's review. Errors: those of frame_batches().
+[[nodiscard]] call_result<> review_transactions(fetch_cursor& cursor,
+                                                const source_records& response);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 void fetch_backoff::fail(std::uint64_t now_ns) noexcept {
   until_ns = now_ns + ((50 * ms_in_ns) << std::min(failures, 5U));
@@ -12,7 +12,7 @@ void fetch_backoff::fail(std::uint64_t now_ns) noexcept {
 
 void fetch_partition::close() noexcept {
   cursor.reset();
-  verdict.reset();
+  failure.reset();
   asked_broker.reset();
   is_checked = false;
 }
@@ -34,23 +34,23 @@ const wire::mirror_link& fetch_context::link_row() const {
   return *tables->table.find_link(link);
 }
 
-void fetch_context::pause(fetch_partition& part, wire::mirror_trouble trouble) {
-  part.shown.progress.trouble = std::move(trouble);
-  part.pause.fail(site.steady_ns());
+void fetch_context::pause(fetch_partition& part, wire::mirror_error error) {
+  part.shown.progress.error = std::move(error);
+  part.pause.fail(target.steady_ns());
   ++totals.retries;
 }
 
-void fetch_context::retry(fetch_partition& part, wire::mirror_trouble trouble) {
+void fetch_context::retry(fetch_partition& part, wire::mirror_error error) {
   constexpr unsigned quiet_failures = 7; // The pauses add up to almost five seconds.
   if (part.pause.failures < quiet_failures)
-    trouble = part.shown.progress.trouble;
-  pause(part, std::move(trouble));
+    error = part.shown.progress.error;
+  pause(part, std::move(error));
 }
 
 void fetch_context::reopen(fetch_partition& part, errc code) {
   part.close();
-  retry(part, trouble_of(part, wire::mirror_cause::local_failure,
-                         "the log of this cluster answers " + std::string{wire_code(code)}));
+  retry(part, error_of(part, wire::mirror_cause::local_failure,
+                       "the log of this cluster answers " + std::string{wire_code(code)}));
 }
 
 void fetch_context::note(fetch_event event) {
@@ -58,10 +58,10 @@ void fetch_context::note(fetch_event event) {
     events.push_back(std::move(event));
 }
 
-wire::mirror_trouble trouble_of(const fetch_partition& part, wire::mirror_cause cause,
-                                const std::string& detail) {
+wire::mirror_error error_of(const fetch_partition& part, wire::mirror_cause cause,
+                            const std::string& detail) {
   return {cause, wire::mirror_text("partition " + std::to_string(part.shown.progress.partition) +
                                    ": " + detail)};
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

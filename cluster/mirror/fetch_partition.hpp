@@ -1,5 +1,5 @@
-// The parts of fetch_course share these types: the cursor of one partition, and the context of the
-// course. The course's thread owns them.
+// The parts of fetcher share these types: the cursor of one partition, and the context of the
+// fetcher. The fetcher's thread owns them.
 #pragma once
 
 #include <algorithm>
@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "cluster/mirror/fetch_course.hpp"
 #include "cluster/mirror/fetch_history.hpp"
+#include "cluster/mirror/fetcher.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 struct fetch_moment {
   std::uint64_t steady_ns = 0;
@@ -28,7 +28,7 @@ struct fetch_backoff {
   void fail(std::uint64_t now_ns) noexcept;
 };
 
-/// The site has not confirmed this append yet.
+/// The target has not confirmed this append yet.
 struct fetch_append {
   std::int64_t end = 0;
   std::uint64_t bytes = 0;
@@ -77,8 +77,8 @@ struct fetch_cursor {
 };
 
 /// A verdict ends the copy of the topic once the partition's appends have ended.
-struct fetch_verdict {
-  wire::mirror_trouble trouble{};
+struct fetch_failure {
+  wire::mirror_error error{};
   std::int64_t parted = -1;
 };
 
@@ -92,14 +92,14 @@ struct fetch_partition {
   std::optional<std::int32_t> asked_broker; ///< This broker has a Fetch of the partition.
   std::deque<fetch_append> appends;
   std::uint64_t append_bytes = 0;
-  std::int64_t began_ms = 0; ///< No tombstone or marker was due to the log before this time.
-  unsigned bad_answers = 0;  ///< The member counts corrupted or malformed answers in a row.
+  std::int64_t began_ms = 0;  ///< No tombstone or marker was due to the log before this time.
+  unsigned bad_responses = 0; ///< The member counts corrupted or malformed responses in a row.
   fetch_backoff pause;
-  std::optional<fetch_verdict> verdict;
+  std::optional<fetch_failure> failure;
 
   [[nodiscard]] source_partition at() const { return {shown.topic, shown.progress.partition}; }
   [[nodiscard]] bool is_due(std::uint64_t now_ns) const noexcept {
-    return is_wanted && !verdict && pause.until_ns <= now_ns;
+    return is_wanted && !failure && pause.until_ns <= now_ns;
   }
   /// Forgets the cursor, so that the log is opened again.
   void close() noexcept;
@@ -109,8 +109,8 @@ using fetch_partitions = std::vector<fetch_partition*>;
 
 struct fetch_context {
   std::string link;
-  mirror_source& source;
-  mirror_site& site;
+  source_cluster& source;
+  target_cluster& target;
   std::shared_ptr<const mirror_tables> tables{};
   fetch_totals totals{};
   std::vector<fetch_event> events{};
@@ -122,17 +122,17 @@ struct fetch_context {
   [[nodiscard]] const mirrored_topic& topic_of(const fetch_partition& part) const;
   [[nodiscard]] const wire::mirror_link& link_row() const;
 
-  /// Pauses the partition, and shows the trouble.
-  void pause(fetch_partition& part, wire::mirror_trouble trouble);
+  /// Pauses the partition, and shows the error.
+  void pause(fetch_partition& part, wire::mirror_error error);
   /// Pauses the partition for something that an election causes, which is shown only if it lasts.
-  void retry(fetch_partition& part, wire::mirror_trouble trouble);
+  void retry(fetch_partition& part, wire::mirror_error error);
   /// Closes the log after a refusal of this cluster, and retries.
   void reopen(fetch_partition& part, errc code);
   void note(fetch_event event);
 };
 
-/// Returns a trouble whose sentence begins with the number of the partition.
-[[nodiscard]] wire::mirror_trouble trouble_of(const fetch_partition& part, wire::mirror_cause cause,
-                                              const std::string& detail);
+/// Returns an error whose sentence begins with the number of the partition.
+[[nodiscard]] wire::mirror_error error_of(const fetch_partition& part, wire::mirror_cause cause,
+                                          const std::string& detail);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

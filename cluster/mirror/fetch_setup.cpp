@@ -6,11 +6,11 @@
 
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
-std::vector<std::string> fetch_topics_of(const fetch_partitions& parts) {
+std::vector<std::string> topics_of(const fetch_partitions& parts) {
   std::set<std::string> names;
   for (const auto* part : parts)
     names.insert(part->shown.topic);
@@ -18,16 +18,16 @@ std::vector<std::string> fetch_topics_of(const fetch_partitions& parts) {
 }
 
 // Returns the topics that are fetched, and whose rows in this node's tables are the newest ones.
-mirror_result<std::set<std::string>> fetch_confirmed_topics(fetch_context& with,
-                                                            const fetch_partitions& parts) {
-  const auto names = fetch_topics_of(parts);
+call_result<std::set<std::string>> confirmed_topics(fetch_context& with,
+                                                    const fetch_partitions& parts) {
+  const auto names = topics_of(parts);
   if (runtime::planted(runtime::plant::mirror_stale_fetcher))
     return std::set<std::string>{names.begin(), names.end()};
-  const auto answer = with.site.update({.link = with.link, .asked = names});
-  if (!answer)
-    return tl::unexpected{answer.error()};
+  const auto response = with.target.update({.link = with.link, .asked = names});
+  if (!response)
+    return tl::unexpected{response.error()};
   std::set<std::string> confirmed;
-  for (const auto& standing : answer->standings) {
+  for (const auto& standing : response->standings) {
     const auto* row = with.tables->table.find_topic(standing.name);
     if (standing.is_fetched && row != nullptr && row->revision == standing.revision)
       confirmed.insert(standing.name);
@@ -35,15 +35,14 @@ mirror_result<std::set<std::string>> fetch_confirmed_topics(fetch_context& with,
   return confirmed;
 }
 
-mirror_result<source_leader> fetch_leader_in(const source_topic* topic,
-                                             const wire::mirror_topic& row,
-                                             const fetch_partition& part) {
+call_result<source_leader> leader_in(const source_topic* topic, const wire::mirror_topic& row,
+                                     const fetch_partition& part) {
   using wire::mirror_cause;
   const auto refuse = [&](mirror_cause cause, const std::string& detail) {
-    return tl::unexpected{trouble_of(part, cause, detail)};
+    return tl::unexpected{error_of(part, cause, detail)};
   };
-  if (topic != nullptr && topic->trouble.is_set())
-    return tl::unexpected{topic->trouble};
+  if (topic != nullptr && topic->error.is_set())
+    return tl::unexpected{topic->error};
   if (topic != nullptr && !row.uuid.empty() && !topic->uuid.empty() && topic->uuid != row.uuid)
     return refuse(mirror_cause::recreated, "the source's topic has the new id " + topic->uuid);
   if (topic == nullptr || part.shown.progress.partition >= topic->partitions.size())
@@ -51,25 +50,24 @@ mirror_result<source_leader> fetch_leader_in(const source_topic* topic,
   return topic->partitions[part.shown.progress.partition];
 }
 
-void fetch_lose_leader(fetch_context& with, fetch_partition& part,
-                       const wire::mirror_trouble& trouble) {
+void lose_leader(fetch_context& with, fetch_partition& part, const wire::mirror_error& error) {
   part.leader.reset();
   part.is_checked = false;
-  with.retry(part, trouble);
+  with.retry(part, error);
 }
 
-void fetch_judge_truncated(fetch_partition& part, std::int64_t source_end) {
+void fail_as_truncated(fetch_partition& part, std::int64_t source_end) {
   const auto end = part.cursor->next;
-  part.verdict = {trouble_of(part, wire::mirror_cause::truncated,
-                             "the source has lost records that were copied: its log agrees at "
-                             "most up to offset " +
-                                 std::to_string(std::min(source_end, end)) +
-                                 ", and the copy ends at " + std::to_string(end)),
+  part.failure = {error_of(part, wire::mirror_cause::truncated,
+                           "the source has lost records that were copied: its log agrees at "
+                           "most up to offset " +
+                               std::to_string(std::min(source_end, end)) +
+                               ", and the copy ends at " + std::to_string(end)),
                   std::min(source_end, end)};
 }
 
 // Returns the partitions whose tails the source still has.
-fetch_partitions fetch_check_tails(fetch_context& with, const fetch_partitions& parts) {
+fetch_partitions check_tails(fetch_context& with, const fetch_partitions& parts) {
   fetch_partitions intact;
   fetch_partitions asking;
   std::vector<source_epoch> asked;
@@ -84,21 +82,21 @@ fetch_partitions fetch_check_tails(fetch_context& with, const fetch_partitions& 
   }
   if (asked.empty())
     return intact;
-  const auto answers = with.source.epoch_ends(asked);
+  const auto responses = with.source.epoch_ends(asked);
   for (std::size_t i = 0; i < asking.size(); ++i) {
     auto& part = *asking[i];
     const auto& tail = *part.cursor->tail;
-    if (!answers[i]) {
-      fetch_lose_leader(with, part, answers[i].error());
-    } else if (answers[i]->end < 0) {
-      fetch_lose_leader(with, part,
-                        trouble_of(part, wire::mirror_cause::other_cluster,
-                                   "the source's leader does not know the epoch " +
-                                       std::to_string(tail.epoch) + " of the last copied batch"));
-    } else if (is_truncated(tail, *answers[i])) {
-      fetch_judge_truncated(part, answers[i]->end);
+    if (!responses[i]) {
+      lose_leader(with, part, responses[i].error());
+    } else if (responses[i]->end < 0) {
+      lose_leader(with, part,
+                  error_of(part, wire::mirror_cause::other_cluster,
+                           "the source's leader does not know the epoch " +
+                               std::to_string(tail.epoch) + " of the last copied batch"));
+    } else if (is_truncated(tail, *responses[i])) {
+      fail_as_truncated(part, responses[i]->end);
     } else {
-      part.cursor->inherited_end = part.leader->epoch > tail.epoch ? answers[i]->end : 0;
+      part.cursor->inherited_end = part.leader->epoch > tail.epoch ? responses[i]->end : 0;
       intact.push_back(&part);
     }
   }
@@ -106,36 +104,36 @@ fetch_partitions fetch_check_tails(fetch_context& with, const fetch_partitions& 
 }
 
 // Raises the floor of each partition to the offset that the source tells.
-void fetch_raise_floors(fetch_context& with, const fetch_partitions& parts, source_position which) {
+void raise_floors(fetch_context& with, const fetch_partitions& parts, source_position which) {
   if (parts.empty())
     return;
   std::vector<source_partition> asked;
   asked.reserve(parts.size());
   for (const auto* part : parts)
     asked.push_back(part->at());
-  const auto answers = with.source.offsets(asked, which, with.link_row().since_ms);
+  const auto responses = with.source.offsets(asked, which, with.link_row().since_ms);
   for (std::size_t i = 0; i < parts.size(); ++i)
-    if (answers[i])
-      parts[i]->cursor->floor = std::max(parts[i]->cursor->floor, *answers[i]);
+    if (responses[i])
+      parts[i]->cursor->floor = std::max(parts[i]->cursor->floor, *responses[i]);
     else
-      fetch_lose_leader(with, *parts[i], answers[i].error());
+      lose_leader(with, *parts[i], responses[i].error());
 }
 
 // An offset that is out of range and not below the source's start may lie beyond its end.
-void fetch_check_ends(fetch_context& with, const fetch_partitions& parts) {
+void check_ends(fetch_context& with, const fetch_partitions& parts) {
   if (parts.empty())
     return;
   std::vector<source_epoch> asked;
   asked.reserve(parts.size());
   for (const auto* part : parts)
     asked.push_back({part->at(), part->leader->epoch});
-  const auto answers = with.source.epoch_ends(asked);
+  const auto responses = with.source.epoch_ends(asked);
   for (std::size_t i = 0; i < parts.size(); ++i) {
     auto& part = *parts[i];
-    if (!answers[i])
-      fetch_lose_leader(with, part, answers[i].error());
-    else if (answers[i]->end >= 0 && answers[i]->end < part.cursor->next)
-      fetch_judge_truncated(part, answers[i]->end);
+    if (!responses[i])
+      lose_leader(with, part, responses[i].error());
+    else if (responses[i]->end >= 0 && responses[i]->end < part.cursor->next)
+      fail_as_truncated(part, responses[i]->end);
   }
 }
 
@@ -146,8 +144,8 @@ void open_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
   requests.reserve(parts.size());
   for (const auto* part : parts)
     requests.push_back({.log = part->shown.log, .verb = wire::mirror_log_verb::inspect});
-  const auto terms = with.site.ask_logs(requests);
-  const auto confirmed = fetch_confirmed_topics(with, parts);
+  const auto terms = with.target.ask_logs(requests);
+  const auto confirmed = confirmed_topics(with, parts);
 
   requests.clear();
   fetch_partitions opening;
@@ -159,8 +157,8 @@ void open_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
     } else if (!confirmed) {
       with.retry(part, confirmed.error());
     } else if (!confirmed->contains(part.shown.topic)) {
-      with.retry(part, trouble_of(part, wire::mirror_cause::local_failure,
-                                  "the metadata of this node is out of date"));
+      with.retry(part, error_of(part, wire::mirror_cause::local_failure,
+                                "the metadata of this node is out of date"));
     } else {
       opening.push_back(&part);
       logs.push_back(part.shown.log);
@@ -172,8 +170,8 @@ void open_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
   }
   if (opening.empty())
     return;
-  const auto opened = with.site.ask_logs(requests);
-  const auto extents = with.site.extents(logs);
+  const auto opened = with.target.ask_logs(requests);
+  const auto extents = with.target.extents(logs);
   for (std::size_t i = 0; i < opening.size(); ++i) {
     auto& part = *opening[i];
     if (!opened[i] || !extents[i]) {
@@ -196,7 +194,7 @@ void read_fetched_tails(fetch_context& with, const fetch_partitions& parts) {
                     .partition = part->shown.progress.partition,
                     .log = part->shown.log,
                     .extent = {.start = part->cursor->start, .end = part->cursor->next}});
-  const auto tails = find_checked_tails(with.site, logs);
+  const auto tails = find_checked_tails(with.target, logs);
   for (std::size_t i = 0; i < parts.size(); ++i) {
     auto& part = *parts[i];
     if (tails[i]) {
@@ -210,7 +208,7 @@ void read_fetched_tails(fetch_context& with, const fetch_partitions& parts) {
 
 void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,
                         const fetch_partitions& all) {
-  const auto names = fetch_topics_of(parts);
+  const auto names = topics_of(parts);
   const auto catalog = with.source.catalog(names);
   if (!catalog) {
     const bool is_foreign = catalog.error().cause == wire::mirror_cause::other_cluster;
@@ -227,12 +225,12 @@ void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,
   for (const auto& topic : catalog->topics)
     if (const auto found = listed.find(topic.name); found != listed.end())
       found->second = &topic;
-  const auto now = with.site.steady_ns();
+  const auto now = with.target.steady_ns();
   for (auto* part : all) {
     const auto topic = listed.find(part->shown.topic);
     if (topic == listed.end())
       continue;
-    const auto leader = fetch_leader_in(topic->second, with.row_of(*part), *part);
+    const auto leader = leader_in(topic->second, with.row_of(*part), *part);
     if (leader && part->leader && leader->broker == part->leader->broker &&
         leader->epoch == part->leader->epoch)
       continue;
@@ -244,30 +242,30 @@ void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,
     else if (!part->is_due(now))
       continue;
     else if (leader)
-      with.retry(*part, trouble_of(*part, wire::mirror_cause::unreachable,
-                                   "the source has no leader for the partition"));
+      with.retry(*part, error_of(*part, wire::mirror_cause::unreachable,
+                                 "the source has no leader for the partition"));
     else
       with.pause(*part, leader.error());
   }
 }
 
 void check_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
-  const auto intact = fetch_check_tails(with, parts);
+  const auto intact = check_tails(with, parts);
   const auto those = [&](auto has) {
     fetch_partitions found;
     for (auto* part : intact)
-      if (part->leader && !part->verdict && has(*part->cursor))
+      if (part->leader && !part->failure && has(*part->cursor))
         found.push_back(part);
     return found;
   };
-  fetch_raise_floors(with, those([](const fetch_cursor& at) { return !at.knows_floor; }),
-                     source_position::start);
+  raise_floors(with, those([](const fetch_cursor& at) { return !at.knows_floor; }),
+               source_position::start);
   if (with.link_row().since_ms > 0)
-    fetch_raise_floors(
-        with, those([](const fetch_cursor& at) { return !at.knows_floor && at.tail->is_new; }),
-        source_position::time);
-  fetch_check_ends(
-      with, those([](const fetch_cursor& at) { return at.out_of_range && at.floor <= at.next; }));
+    raise_floors(with,
+                 those([](const fetch_cursor& at) { return !at.knows_floor && at.tail->is_new; }),
+                 source_position::time);
+  check_ends(with,
+             those([](const fetch_cursor& at) { return at.out_of_range && at.floor <= at.next; }));
   for (auto* part : those([](const fetch_cursor&) { return true; })) {
     part->cursor->knows_floor = true;
     part->cursor->out_of_range = false;
@@ -275,4 +273,4 @@ void check_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
   }
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,10 +1,10 @@
 // These steps prepare partitions for their next Fetch, in this order. Each step asks for many
-// partitions at once, pauses those that fail, and blocks as the source and the site do.
+// partitions at once, pauses those that fail, and blocks as the source and the target do.
 #pragma once
 
 #include "cluster/mirror/fetch_partition.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// Opens closed logs with the three steps of design.md, and gives them a cursor.
 void open_fetched_logs(fetch_context& with, const fetch_partitions& parts);
@@ -17,4 +17,4 @@ void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,
 /// Asks the leaders whether they still have the tails, and where the copies have to go on.
 void check_fetched_logs(fetch_context& with, const fetch_partitions& parts);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -4,7 +4,7 @@
 
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 bool awaits_restore(const mirrors& table, const wire::mirror_offset& saved) {
   const auto row = table.topics().find(saved.topic);
@@ -54,4 +54,4 @@ bool apply_group_change(group_origin& origin, const wire::mirror_group_change& c
   return true;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -8,7 +8,7 @@
 #include "cluster/mirror/group_origin.hpp"
 #include "cluster/mirror/mirrors.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 enum class group_access : std::uint8_t { join, commit, fetch_offsets };
 
@@ -24,4 +24,4 @@ enum class group_access : std::uint8_t { join, commit, fetch_offsets };
 [[nodiscard]] bool apply_group_change(group_origin& origin,
                                       const wire::mirror_group_change& change) noexcept;
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -7,11 +7,11 @@
 
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
-/// A site cuts its requests only between changes, so one change has to be well below their bound.
+/// A target cuts its requests only between changes, so one change has to be well below their bound.
 constexpr std::size_t group_change_bytes_max = wire::mirror_call_bytes_max / 4;
 
 /// The target says where a copied offset belongs. Without a log the offset is not copied.
@@ -30,7 +30,7 @@ group_offset_target group_target_of(const wire::mirror_link& link, const mirror_
                            wire::matches_patterns(link.topics, offset.topic)};
   const auto& row = *known->second;
   // The offsets of a recreated topic are about other records than those here.
-  if (row.link != link.name || row.deleted || row.trouble.cause == wire::mirror_cause::recreated)
+  if (row.link != link.name || row.deleted || row.error.cause == wire::mirror_cause::recreated)
     return {};
   const auto topic = tables.topics.find(offset.topic);
   if (topic == tables.topics.end() || offset.partition >= topic->second.logs.size() ||
@@ -46,7 +46,7 @@ std::optional<std::int64_t> group_offset_limit(const wire::mirror_topic& row,
       partition < row.partitions.size() ? row.partitions[partition] : wire::mirror_fork{};
   if (row.is_forked())
     return std::max<std::int64_t>(place.fork, 0);
-  if (row.trouble.cause == wire::mirror_cause::truncated && place.parted >= 0)
+  if (row.error.cause == wire::mirror_cause::truncated && place.parted >= 0)
     return place.parted;
   return std::nullopt;
 }
@@ -61,7 +61,8 @@ std::uint64_t group_offset_hash(const wire::mirror_offset& offset, topic_id topi
 } // namespace
 
 std::vector<fitted_group>
-fit_group_offsets(const wire::mirror_link& link, const mirror_tables& tables, mirror_site& site,
+fit_group_offsets(const wire::mirror_link& link, const mirror_tables& tables,
+                  target_cluster& target,
                   std::span<const std::vector<wire::mirror_offset>> groups) {
   std::map<log_id, std::int64_t> ends;
   for (const auto& offsets : groups)
@@ -73,7 +74,7 @@ fit_group_offsets(const wire::mirror_link& link, const mirror_tables& tables, mi
   for (const auto& [log, end] : ends)
     logs.push_back(log);
   if (!logs.empty()) {
-    const auto extents = site.extents(logs);
+    const auto extents = target.extents(logs);
     for (std::size_t at = 0; at < logs.size(); ++at)
       if (extents[at])
         ends[logs[at]] = extents[at]->end;
@@ -108,18 +109,18 @@ fit_group_offsets(const wire::mirror_link& link, const mirror_tables& tables, mi
   return all;
 }
 
-mirror_result<wire::mirror_groups_state>
-send_group_changes(const std::string& link, mirror_site& site,
+call_result<wire::mirror_groups_state>
+send_group_changes(const std::string& link, target_cluster& target,
                    std::vector<wire::mirror_group_change> changes) {
-  std::vector<wire::mirror_group_change> pieces;
+  std::vector<wire::mirror_group_change> parts;
   for (auto& change : changes) {
     std::size_t bytes = 0;
     for (auto& offset : std::exchange(change.offsets, {})) {
       if (bytes >= group_change_bytes_max) {
         const bool restores = change.verb == wire::mirror_group_verb::restore;
-        pieces.push_back({change.group, restores ? change.verb : wire::mirror_group_verb::copy,
-                          change.lowered, change.empty_at_source,
-                          std::exchange(change.offsets, {})});
+        parts.push_back({change.group, restores ? change.verb : wire::mirror_group_verb::copy,
+                         change.lowered, change.empty_at_source,
+                         std::exchange(change.offsets, {})});
         bytes = 0;
       }
       constexpr std::size_t fixed_bytes = 24;
@@ -127,10 +128,10 @@ send_group_changes(const std::string& link, mirror_site& site,
       change.offsets.push_back(std::move(offset));
     }
   }
-  if (!pieces.empty())
-    if (auto sent = site.change_groups(link, pieces); !sent)
+  if (!parts.empty())
+    if (auto sent = target.change_groups(link, parts); !sent)
       return sent;
-  return site.change_groups(link, changes);
+  return target.change_groups(link, changes);
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,5 +1,5 @@
 // These functions fit the offsets that a group has at the source to the logs here, and send changes
-// of groups. The calls block as those of the site do.
+// of groups. The calls block as those of the target do.
 #pragma once
 
 #include <cstdint>
@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 struct fitted_group {
   std::vector<wire::mirror_offset> offsets{}; ///< No offset lies above its log's end or its fork.
@@ -25,12 +25,12 @@ struct fitted_group {
 /// Asks for the ends after the offsets were read, so a copy that is current lowers none. A log
 /// whose end is unknown counts as behind.
 [[nodiscard]] std::vector<fitted_group>
-fit_group_offsets(const wire::mirror_link& link, const mirror_tables& tables, mirror_site& site,
-                  std::span<const std::vector<wire::mirror_offset>> groups);
+fit_group_offsets(const wire::mirror_link& link, const mirror_tables& tables,
+                  target_cluster& target, std::span<const std::vector<wire::mirror_offset>> groups);
 
-/// Sends the changes. A change with many offsets goes in pieces, and releases its group last.
-[[nodiscard]] mirror_result<wire::mirror_groups_state>
-send_group_changes(const std::string& link, mirror_site& site,
+/// Sends the changes. A change with many offsets goes in parts, and releases its group last.
+[[nodiscard]] call_result<wire::mirror_groups_state>
+send_group_changes(const std::string& link, target_cluster& target,
                    std::vector<wire::mirror_group_change> changes);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,13 +1,13 @@
-// A cut-over or a fail-over releases the groups of the topics that it takes (group_course.hpp).
+// A cut-over or a fail-over releases the groups of the topics that it takes (group_task.hpp).
 #include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 
-#include "cluster/mirror/group_course.hpp"
 #include "cluster/mirror/group_offsets.hpp"
+#include "cluster/mirror/group_task.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -21,42 +21,42 @@ wire::mirror_group_change group_release_of(std::string group) {
 
 // Releases those of the groups that read one of the topics at the source or are in `readers`, and
 // takes them out of that set.
-mirror_result<> group_release_with_offsets(const wire::mirror_link& link,
-                                           const std::set<std::string_view>& topics,
-                                           std::span<const std::string> groups,
-                                           std::set<std::string>& readers, mirror_source& source,
-                                           mirror_site& site) {
-  auto answers = source.group_offsets(groups);
+call_result<> group_release_with_offsets(const wire::mirror_link& link,
+                                         const std::set<std::string_view>& topics,
+                                         std::span<const std::string> groups,
+                                         std::set<std::string>& readers, source_cluster& source,
+                                         target_cluster& target) {
+  auto responses = source.group_offsets(groups);
   std::vector<wire::mirror_group_change> changes;
   std::vector<std::vector<wire::mirror_offset>> offsets;
   for (std::size_t at = 0; at < groups.size(); ++at) {
-    auto& answer = answers[at];
+    auto& response = responses[at];
     const bool is_reader = readers.contains(groups[at]);
-    for (int tries = 1; !answer && is_reader && tries < group_release_tries; ++tries)
-      answer = std::move(source.group_offsets(groups.subspan(at, 1)).front());
-    if (!answer && is_reader)
-      return tl::unexpected{answer.error()};
-    if (!answer || (!is_reader && std::ranges::none_of(*answer, [&](const auto& each) {
+    for (int tries = 1; !response && is_reader && tries < group_release_tries; ++tries)
+      response = std::move(source.group_offsets(groups.subspan(at, 1)).front());
+    if (!response && is_reader)
+      return tl::unexpected{response.error()};
+    if (!response || (!is_reader && std::ranges::none_of(*response, [&](const auto& each) {
           return topics.contains(each.topic);
         })))
       continue;
     readers.erase(groups[at]);
     changes.push_back(group_release_of(groups[at]));
-    offsets.push_back(*std::move(answer));
+    offsets.push_back(*std::move(response));
   }
   if (changes.empty())
     return {};
-  auto fitted = fit_group_offsets(link, *site.tables(), site, offsets);
+  auto fitted = fit_group_offsets(link, *target.tables(), target, offsets);
   for (std::size_t at = 0; at < changes.size(); ++at)
     changes[at].offsets = std::move(fitted[at].offsets);
-  return send_group_changes(link.name, site, std::move(changes)).map([](const auto&) {});
+  return send_group_changes(link.name, target, std::move(changes)).map([](const auto&) {});
 }
 
 } // namespace
 
-mirror_result<> release_groups(const std::string& link, std::span<const std::string> topics,
-                               mirror_source* source, mirror_site& site) {
-  const auto tables = site.tables();
+call_result<> release_groups(const std::string& link, std::span<const std::string> topics,
+                             source_cluster* source, target_cluster& target) {
+  const auto tables = target.tables();
   const auto* settings = tables->table.find_link(link);
   if (settings == nullptr || settings->groups.empty())
     return {};
@@ -66,7 +66,7 @@ mirror_result<> release_groups(const std::string& link, std::span<const std::str
   std::set<std::string> readers;
   std::vector<std::string> ascending{topics.begin(), topics.end()};
   std::ranges::sort(ascending);
-  const auto offsets = site.group_offsets_in(ascending);
+  const auto offsets = target.group_offsets_in(ascending);
   if (!offsets)
     return tl::unexpected{offsets.error()};
   for (const auto& each : *offsets)
@@ -80,7 +80,7 @@ mirror_result<> release_groups(const std::string& link, std::span<const std::str
     const std::set<std::string_view> taken{topics.begin(), topics.end()};
     for (std::span<const std::string> left{*listed}; !left.empty();) {
       const auto some = left.first(std::min(left.size(), group_release_slice));
-      if (auto done = group_release_with_offsets(*settings, taken, some, readers, *source, site);
+      if (auto done = group_release_with_offsets(*settings, taken, some, readers, *source, target);
           !done)
         return done;
       left = left.subspan(some.size());
@@ -92,7 +92,7 @@ mirror_result<> release_groups(const std::string& link, std::span<const std::str
   changes.reserve(readers.size());
   for (const auto& group : readers)
     changes.push_back(group_release_of(group));
-  return site.change_groups(link, changes).map([](const auto&) {});
+  return target.change_groups(link, changes).map([](const auto&) {});
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -14,7 +14,7 @@
 #include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -27,8 +27,8 @@ constexpr std::int64_t frame_offset_limit = std::int64_t{1} << 62;
 constexpr std::size_t frame_length_end = 12;
 constexpr std::size_t frame_version_at = 16;
 
-wire::mirror_trouble frame_trouble(wire::mirror_cause cause, std::int64_t offset,
-                                   std::string_view why) {
+wire::mirror_error frame_error(wire::mirror_cause cause, std::int64_t offset,
+                               std::string_view why) {
   return {cause, "the batch at offset " + std::to_string(offset) + " " + std::string{why}};
 }
 
@@ -63,13 +63,13 @@ std::string_view frame_head_fault(const wire::kafka::batch_head& head) noexcept 
   return {};
 }
 
-// Returns the whole batch at the front, which is empty if the answer's size has cut it.
-mirror_result<byte_view> frame_next_batch(byte_view batches, std::int64_t end) {
+// Returns the whole batch at the front, which is empty if the response's size has cut it.
+call_result<byte_view> frame_next_batch(byte_view batches, std::int64_t end) {
   using wire::mirror_cause;
   if (batches.size() <= frame_version_at)
     return byte_view{};
   const auto refuse = [end](mirror_cause cause, std::string_view why) {
-    return tl::unexpected{frame_trouble(cause, end, why)};
+    return tl::unexpected{frame_error(cause, end, why)};
   };
   const auto version = wire::kafka::load_be<std::int8_t>(batches.data() + frame_version_at);
   if (version == 0 || version == 1)
@@ -86,8 +86,8 @@ mirror_result<byte_view> frame_next_batch(byte_view batches, std::int64_t end) {
 
 // A marker takes one offset, and a transaction must not seem to begin in a gap. So the gap before a
 // transactional batch gets a frame of its own.
-mirror_result<> frame_one_batch(byte_view batch, const wire::kafka::batch_head& head,
-                                framed_batches& to) {
+call_result<> frame_one_batch(byte_view batch, const wire::kafka::batch_head& head,
+                              framed_batches& to) {
   const bool has_gap = head.base_offset > to.end;
   if (has_gap &&
       (head.transactional || head.control || head.last_offset() + 1 - to.end > frame_offsets_max)) {
@@ -118,7 +118,7 @@ mirror_result<> frame_one_batch(byte_view batch, const wire::kafka::batch_head& 
   return {};
 }
 
-mirror_result<> frame_all_batches(byte_view batches, framed_batches& to) {
+call_result<> frame_all_batches(byte_view batches, framed_batches& to) {
   using wire::mirror_cause;
   const auto first = to.end;
   for (;;) {
@@ -130,7 +130,7 @@ mirror_result<> frame_all_batches(byte_view batches, framed_batches& to) {
     batches = batches.subspan(batch->size());
     const auto head = wire::kafka::read_batch_head(batch->data());
     const auto refuse = [&head](mirror_cause cause, std::string_view why) {
-      return tl::unexpected{frame_trouble(cause, head.base_offset, why)};
+      return tl::unexpected{frame_error(cause, head.base_offset, why)};
     };
     if (wire::kafka::batch_checksum(*batch) != head.checksum)
       return refuse(mirror_cause::corrupt_batch, "does not match its checksum");
@@ -143,7 +143,7 @@ mirror_result<> frame_all_batches(byte_view batches, framed_batches& to) {
     if (head.base_offset < to.end)
       return refuse(mirror_cause::truncated,
                     "reaches over the end of the copy, which is " + std::to_string(to.end));
-    // The next fetch continues here, so that an answer's gaps take bounded memory.
+    // The next fetch continues here, so that a response's gaps take bounded memory.
     if (!to.frames.empty() && (head.base_offset - first) / frame_offsets_max >= frames_of_gap_max)
       return {};
     if (auto framed = frame_one_batch(*batch, head, to); !framed)
@@ -217,13 +217,13 @@ void frame_stamp_producer(storage::append_request& request, const wire::kafka::b
 framed_batches frame_batches(byte_view batches, std::int64_t end) {
   framed_batches framed{.end = end};
   if (const auto all = frame_all_batches(batches, framed); !all)
-    framed.trouble = all.error();
+    framed.error = all.error();
   return framed;
 }
 
-mirror_result<std::vector<mirror_frame>> blank_frames(std::int64_t from, std::int64_t to) {
+call_result<std::vector<mirror_frame>> blank_frames(std::int64_t from, std::int64_t to) {
   if (from < 0 || (to > from && to - from > frames_of_gap_max * frame_offsets_max))
-    return tl::unexpected{wire::mirror_trouble{
+    return tl::unexpected{wire::mirror_error{
         wire::mirror_cause::bad_answer, "the gap from offset " + std::to_string(from) + " to " +
                                             std::to_string(to) + " is too large to be stored"}};
   std::vector<mirror_frame> frames;
@@ -299,4 +299,4 @@ result<storage::sealed_batch> trim_mirrored(storage::appender& log, storage::app
   return log.append(request);
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -10,22 +10,22 @@
 #include <span>
 #include <vector>
 
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
 #include "runtime/bytes.hpp"
 
-// The courses include this header, and must not see the threads and buffers behind an appender.
+// The tasks include this header, and must not see the threads and buffers behind an appender.
 namespace lance::storage {
 class appender;
 struct append_request;
 struct sealed_batch;
 } // namespace lance::storage
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 struct mirror_frame {
   std::int64_t from = 0;   ///< The log has to end at this offset.
   std::uint32_t count = 0; ///< The count of offsets includes the gap before the batch.
-  byte_view copied{};      ///< The payload lies in the source's answer, unless `made` has it.
+  byte_view copied{};      ///< The payload lies in the source's response, unless `made` has it.
   std::vector<std::byte> made{};
   [[nodiscard]] byte_view payload() const noexcept {
     return made.empty() ? copied : byte_view{made};
@@ -39,16 +39,16 @@ struct framed_batches {
   bool has_gap = false;         ///< Offsets without a record lie before, between or in the batches.
   /// The batch behind the frames is corrupt_batch, batch_too_large, old_format or bad_answer. The
   /// cause is `truncated` if it begins below the end of a log that has records.
-  wire::mirror_trouble trouble{};
+  wire::mirror_error error{};
 };
 
-/// Frames the whole batches of an answer for a log that ends at `end`, and verifies their CRCs.
+/// Frames the whole batches of a response for a log that ends at `end`, and verifies their CRCs.
 /// Ignores batches below `end`, and a cut batch at the end.
 [[nodiscard]] framed_batches frame_batches(byte_view batches, std::int64_t end);
 /// Returns blank batches for the offsets from `from` to below `to`. Errors: bad_answer, if that
 /// takes more than 65,536 frames.
-[[nodiscard]] mirror_result<std::vector<mirror_frame>> blank_frames(std::int64_t from,
-                                                                    std::int64_t to);
+[[nodiscard]] call_result<std::vector<mirror_frame>> blank_frames(std::int64_t from,
+                                                                  std::int64_t to);
 
 /// Appends a frame. The caller has set the payload, its checksum, `record_count`, the times and the
 /// formats of `request`. Errors: out_of_sequence (the log does not end at `from`), corrupt,
@@ -60,4 +60,4 @@ append_mirrored(storage::appender& log, storage::append_request request, std::in
                                                           storage::append_request request,
                                                           std::int64_t before, bool overtaken);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

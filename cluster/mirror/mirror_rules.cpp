@@ -7,9 +7,9 @@
 
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
-result<> mirror_permit::open(term asked, term present, std::uint64_t revision) noexcept {
+result<> append_permit::open(term asked, term present, std::uint64_t revision) noexcept {
   if (asked != present || (sealed_revision_ != 0 && revision <= sealed_revision_))
     return fail(errc::fenced);
   open_in_ = present;
@@ -17,20 +17,20 @@ result<> mirror_permit::open(term asked, term present, std::uint64_t revision) n
 }
 
 // A revision that is too old for one term is too old for all later ones.
-void mirror_permit::seal(term /*present*/, std::uint64_t revision) noexcept {
+void append_permit::seal(term /*present*/, std::uint64_t revision) noexcept {
   open_in_.reset();
   sealed_revision_ = std::max(sealed_revision_, revision);
 }
 
-bool mirror_permit::is_open(term present) const noexcept {
+bool append_permit::is_open(term present) const noexcept {
   return open_in_ == present;
 }
 
-mirror_write judge_write(const wire::mirror_topic* row, bool can_forward) noexcept {
+write_route route_write(const wire::mirror_topic* row, bool can_forward) noexcept {
   if (row == nullptr || row->stores_writes())
-    return mirror_write::store;
-  return can_forward && row->state == wire::mirror_state::forwarding ? mirror_write::forward
-                                                                     : mirror_write::wait;
+    return write_route::store;
+  return can_forward && row->state == wire::mirror_state::forwarding ? write_route::forward
+                                                                     : write_route::wait;
 }
 
 bool checks_transactions(const wire::mirror_topic* row) noexcept {
@@ -90,9 +90,9 @@ std::int32_t shown_epoch(const wire::mirror_topic* row, term in_term) noexcept {
   return static_cast<std::int32_t>(std::min(std::min(in_term.value, last) + base, last));
 }
 
-epoch_answer end_of_epoch(const wire::mirror_topic* row, std::uint32_t partition,
-                          std::int32_t epoch) noexcept {
-  using kind = epoch_answer::kind;
+epoch_end_rule end_of_epoch(const wire::mirror_topic* row, std::uint32_t partition,
+                            std::int32_t epoch) noexcept {
+  using kind = epoch_end_rule::kind;
   const auto base = row == nullptr ? 0 : std::max(row->epoch_base, 0);
   if (row == nullptr || epoch >= base)
     return {.in_term = term{static_cast<std::uint64_t>(epoch - base)}};
@@ -109,4 +109,4 @@ epoch_answer end_of_epoch(const wire::mirror_topic* row, std::uint32_t partition
   return {.what = kind::fixed, .end = place.fork};
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -12,10 +12,10 @@
 #include "storage/format/producer_table.hpp"
 #include "wire/mirror_rows.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// The leader of a log keeps the permit in memory. A new term begins closed.
-class mirror_permit {
+class append_permit {
  public:
   /// Errors: fenced, as mirror_log_verb::open says.
   [[nodiscard]] result<> open(term asked, term present, std::uint64_t revision) noexcept;
@@ -27,10 +27,10 @@ class mirror_permit {
   std::uint64_t sealed_revision_ = 0;
 };
 
-enum class mirror_write : std::uint8_t { store, forward, wait };
+enum class write_route : std::uint8_t { store, forward, wait };
 /// `can_forward` is true for a batch of Kafka's protocol outside a transaction, while the node's
 /// tables are current.
-[[nodiscard]] mirror_write judge_write(const wire::mirror_topic* row, bool can_forward) noexcept;
+[[nodiscard]] write_route route_write(const wire::mirror_topic* row, bool can_forward) noexcept;
 
 /// Returns whether the leader asks coordinators about open transactions, and aborts unknown ones.
 [[nodiscard]] bool checks_transactions(const wire::mirror_topic* row) noexcept;
@@ -55,7 +55,7 @@ repeated_copy(const wire::mirror_topic* row, std::uint32_t partition,
 /// Returns the leader epoch that clients see for a term.
 [[nodiscard]] std::int32_t shown_epoch(const wire::mirror_topic* row, term in_term) noexcept;
 
-struct epoch_answer {
+struct epoch_end_rule {
   enum class kind : std::uint8_t {
     by_term, ///< The log says where `in_term` ends.
     wait,    ///< The client gets 6, and asks again.
@@ -66,7 +66,7 @@ struct epoch_answer {
   std::int64_t end = -1;
 };
 /// Says how OffsetForLeaderEpoch is answered for an epoch that is not negative.
-[[nodiscard]] epoch_answer end_of_epoch(const wire::mirror_topic* row, std::uint32_t partition,
-                                        std::int32_t epoch) noexcept;
+[[nodiscard]] epoch_end_rule end_of_epoch(const wire::mirror_topic* row, std::uint32_t partition,
+                                          std::int32_t epoch) noexcept;
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -9,15 +9,15 @@
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
-bool mirror_mark_precedes(const wire::mirror_mark& a, const wire::mirror_mark& b) {
+bool mark_precedes(const wire::mirror_mark& a, const wire::mirror_mark& b) {
   return std::tie(a.kind, a.key) < std::tie(b.kind, b.key);
 }
 
-bool mirror_offset_precedes(const wire::mirror_offset& a, const wire::mirror_offset& b) {
+bool offset_precedes(const wire::mirror_offset& a, const wire::mirror_offset& b) {
   return std::tie(a.topic, a.group, a.partition) < std::tie(b.topic, b.group, b.partition);
 }
 
@@ -122,12 +122,11 @@ result<> mirrors::change(const mirror_marks_changed& entry) {
     return fail(errc::fenced);
   const auto found = marks_.find(entry.link);
   auto all = mirror_union(found == marks_.end() ? nullptr : found->second.get(), entry.marked,
-                          mirror_mark_precedes);
+                          mark_precedes);
   auto gone = entry.unmarked;
-  std::ranges::sort(gone, mirror_mark_precedes);
-  std::erase_if(all, [&](const auto& each) {
-    return std::ranges::binary_search(gone, each, mirror_mark_precedes);
-  });
+  std::ranges::sort(gone, mark_precedes);
+  std::erase_if(
+      all, [&](const auto& each) { return std::ranges::binary_search(gone, each, mark_precedes); });
   if (all.size() > mirror_objects_max)
     return fail(errc::throttled);
   if (all.empty())
@@ -138,7 +137,7 @@ result<> mirrors::change(const mirror_marks_changed& entry) {
 }
 
 result<> mirrors::change(const mirror_offsets_saved& entry) {
-  auto all = mirror_union(saved_.get(), entry.offsets, mirror_offset_precedes);
+  auto all = mirror_union(saved_.get(), entry.offsets, offset_precedes);
   if (all.size() > mirror_objects_max)
     return fail(errc::throttled);
   if (!all.empty())
@@ -221,4 +220,4 @@ std::vector<wire::mirror_mark> mirrors::marks_of(std::string_view link) const {
   return found == marks_.end() ? std::vector<wire::mirror_mark>{} : *found->second;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -17,7 +17,7 @@
 #include "runtime/result.hpp"
 #include "wire/mirror_calls.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// A link keeps at most this number of marks, and as many saved offsets.
 inline constexpr std::size_t mirror_objects_max = 1'000'000;
@@ -125,4 +125,4 @@ class mirrors {
   std::shared_ptr<const std::vector<wire::mirror_offset>> saved_;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -6,7 +6,7 @@
 #include "cluster/entries/entry.hpp"
 #include "wire/byte_layout.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// Cuts a list into runs of which each fits into one entry.
 template <class T>
@@ -26,4 +26,4 @@ template <class T>
   return chunks;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

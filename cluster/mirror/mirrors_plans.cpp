@@ -1,4 +1,4 @@
-// The table of mirrors plans the commands of operators and the updates of courses.
+// The table of mirrors plans the commands of operators and the updates of tasks.
 #include <algorithm>
 #include <set>
 
@@ -7,22 +7,22 @@
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "wire/topic_names.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
 using mirror_plan = tl::expected<mirrors::planned_change, mirror_refusal>;
 
-tl::unexpected<mirror_refusal> mirror_plan_refused(std::string sentence,
-                                                   errc code = errc::invalid_request) {
+tl::unexpected<mirror_refusal> plan_refused(std::string sentence,
+                                            errc code = errc::invalid_request) {
   return tl::unexpected{mirror_refusal{code, std::move(sentence)}};
 }
 
 mirror_plan plan_link_row(const mirrors& table, wire::mirror_link row) {
   if (auto flaw = flaw_of_link(row); !flaw.empty())
-    return mirror_plan_refused(std::move(flaw));
+    return plan_refused(std::move(flaw));
   if (auto flaw = flaw_beside_links(table, row); !flaw.empty())
-    return mirror_plan_refused(std::move(flaw));
+    return plan_refused(std::move(flaw));
   mirrors::planned_change planned;
   planned.entries.emplace_back(mirror_link_kept{std::move(row)});
   return planned;
@@ -35,11 +35,10 @@ mirror_plan plan_new_link(const mirrors& table, wire::mirror_link row, std::int6
     row.created_ms = known->created_ms;
     if (row == *known) // The client repeats a request whose answer it has missed.
       return mirrors::planned_change{};
-    return mirror_plan_refused("the link " + row.name +
-                               " exists already: change it with lnc mirror set");
+    return plan_refused("the link " + row.name + " exists already: change it with lnc mirror set");
   }
   if (table.links().size() >= wire::mirror_links_max)
-    return mirror_plan_refused("a cluster has at most 16 links: see lnc mirror list");
+    return plan_refused("a cluster has at most 16 links: see lnc mirror list");
   row.revision = 1;
   row.source_cluster.clear();
   row.created_ms = now_ms;
@@ -55,8 +54,8 @@ mirror_plan plan_link_settings(const mirrors& table, const wire::mirror_link& kn
   if (row == known)
     return mirrors::planned_change{};
   if (is_outdated)
-    return mirror_plan_refused("conflict: the link was changed by another request; try again",
-                               errc::fenced);
+    return plan_refused("conflict: the link was changed by another request; try again",
+                        errc::fenced);
   ++row.revision;
   return plan_link_row(table, std::move(row));
 }
@@ -75,9 +74,9 @@ mirror_plan plan_link_removal(const mirrors& table, const std::string& link,
       gone.step = wire::mirror_step::none;
       planned.entries.emplace_back(mirror_topic_kept{std::move(gone)});
     } else if (row->state != wire::mirror_state::own) {
-      return mirror_plan_refused("topic " + name + " is " + std::string{wire::to_text(row->state)} +
-                                 ": take the link's topics over first, with lnc mirror cutover " +
-                                 link + " '*' or lnc mirror failover " + link + " '*'");
+      return plan_refused("topic " + name + " is " + std::string{wire::to_text(row->state)} +
+                          ": take the link's topics over first, with lnc mirror cutover " + link +
+                          " '*' or lnc mirror failover " + link + " '*'");
     }
   }
   planned.entries.emplace_back(mirror_link_removed{link});
@@ -86,8 +85,8 @@ mirror_plan plan_link_removal(const mirrors& table, const std::string& link,
 
 // A pattern passes over rows without a topic, because it would else fail for ever after a deletion.
 tl::expected<std::set<std::string>, mirror_refusal>
-mirror_topics_selected(const mirrors& table, const wire::change_mirror_request& asked,
-                       const metadata& topics) {
+topics_selected(const mirrors& table, const wire::change_mirror_request& asked,
+                const metadata& topics) {
   std::set<std::string> selected;
   std::vector<std::string> exclusions{"*"};
   for (const auto& pattern : asked.topics) {
@@ -113,20 +112,20 @@ mirror_topics_selected(const mirrors& table, const wire::change_mirror_request& 
           select(*row);
     }
     if (!any)
-      return mirror_plan_refused("the link " + asked.link.name + " has no topic '" +
-                                     wire::mirror_text(pattern) + "': see lnc mirror status " +
-                                     asked.link.name,
-                                 errc::topic_not_found);
+      return plan_refused("the link " + asked.link.name + " has no topic '" +
+                              wire::mirror_text(pattern) + "': see lnc mirror status " +
+                              asked.link.name,
+                          errc::topic_not_found);
   }
   std::erase_if(selected,
                 [&](const auto& name) { return !wire::matches_patterns(exclusions, name); });
   if (selected.empty())
-    return mirror_plan_refused("the command selects no topic");
+    return plan_refused("the command selects no topic");
   return selected;
 }
 
-wire::mirror_trouble trouble_of_new_row(const wire::mirror_topic& row, const metadata& topics,
-                                        std::size_t rows) {
+wire::mirror_error error_of_new_row(const wire::mirror_topic& row, const metadata& topics,
+                                    std::size_t rows) {
   using wire::mirror_cause;
   if (topics.find(row.name) != nullptr)
     return {mirror_cause::name_exists, "this cluster has a topic with this name"};
@@ -140,10 +139,10 @@ wire::mirror_trouble trouble_of_new_row(const wire::mirror_topic& row, const met
   return {};
 }
 
-wire::mirror_trouble trouble_of_changed_row(const wire::mirror_topic& before,
-                                            const wire::mirror_topic& row, const metadata& topics) {
+wire::mirror_error error_of_changed_row(const wire::mirror_topic& before,
+                                        const wire::mirror_topic& row, const metadata& topics) {
   const auto refuse = [](std::string why) {
-    return wire::mirror_trouble{wire::mirror_cause::local_failure, std::move(why)};
+    return wire::mirror_error{wire::mirror_cause::local_failure, std::move(why)};
   };
   const auto place = [](const wire::mirror_topic& of) {
     return std::string{wire::to_text(of.state)} + "/" + std::string{wire::to_text(of.step)};
@@ -163,22 +162,22 @@ wire::mirror_trouble trouble_of_changed_row(const wire::mirror_topic& before,
 }
 
 // Returns nothing if the row may be written.
-std::optional<wire::mirror_trouble> refusal_of_mirror_row(const mirrors& table,
-                                                          const wire::mirror_topic& row,
-                                                          const metadata& topics,
-                                                          std::size_t planned_rows) {
+std::optional<wire::mirror_error> refusal_of_mirror_row(const mirrors& table,
+                                                        const wire::mirror_topic& row,
+                                                        const metadata& topics,
+                                                        std::size_t planned_rows) {
   const auto found = table.topics().find(row.name);
   const auto* before = found == table.topics().end() ? nullptr : found->second.get();
   if (before != nullptr && before->link != row.link)
-    return wire::mirror_trouble{wire::mirror_cause::name_exists,
-                                "another link has copied a topic with this name"};
+    return wire::mirror_error{wire::mirror_cause::name_exists,
+                              "another link has copied a topic with this name"};
   if (row.revision != (before == nullptr ? 0 : before->revision) + 1 || row.deleted ||
       (before != nullptr && before->deleted))
-    return wire::mirror_trouble{wire::mirror_cause::none, "the row has changed meanwhile"};
-  auto trouble = before == nullptr
-                     ? trouble_of_new_row(row, topics, table.topics().size() + planned_rows)
-                     : trouble_of_changed_row(*before, row, topics);
-  return trouble.is_set() ? std::optional{std::move(trouble)} : std::nullopt;
+    return wire::mirror_error{wire::mirror_cause::none, "the row has changed meanwhile"};
+  auto error = before == nullptr
+                   ? error_of_new_row(row, topics, table.topics().size() + planned_rows)
+                   : error_of_changed_row(*before, row, topics);
+  return error.is_set() ? std::optional{std::move(error)} : std::nullopt;
 }
 
 } // namespace
@@ -200,14 +199,14 @@ mirrors::plan_change(const wire::change_mirror_request& asked, const metadata& t
     return plan_link_settings(*this, *link, asked.link);
   if (asked.verb == wire::mirror_verb::remove)
     return plan_link_removal(*this, link->name, topics);
-  const auto selected = mirror_topics_selected(*this, asked, topics);
+  const auto selected = topics_selected(*this, asked, topics);
   if (!selected)
     return tl::unexpected{selected.error()};
   planned_change planned;
   for (const auto& name : *selected) {
     auto next = row_after_verb(*topics_.at(name), asked, topics.find(name) != nullptr, now_ms);
     if (!next)
-      return mirror_plan_refused(std::move(next.error()));
+      return plan_refused(std::move(next.error()));
     if (*next)
       planned.entries.emplace_back(mirror_topic_kept{std::move(**next)});
     planned.answer.topics.push_back(name);
@@ -224,7 +223,7 @@ mirrors::plan_update(const wire::mirror_update& asked, const metadata& topics,
   std::vector<mirror_entry> entries;
   if (!asked.source_cluster.empty() && asked.source_cluster != link->source_cluster) {
     if (!link->source_cluster.empty())
-      return mirror_plan_refused("the link belongs to another source cluster", errc::fenced);
+      return plan_refused("the link belongs to another source cluster", errc::fenced);
     auto row = *link;
     ++row.revision;
     row.source_cluster = asked.source_cluster;
@@ -234,7 +233,7 @@ mirrors::plan_update(const wire::mirror_update& asked, const metadata& topics,
     entries.emplace_back(mirror_marks_changed{asked.link, std::move(some), {}});
   for (auto& some : in_entry_chunks(asked.unmarked))
     entries.emplace_back(mirror_marks_changed{asked.link, {}, std::move(some)});
-  // Offsets of a replaced course would stay for ever, or undo what its successor has saved.
+  // Offsets of a replaced task would stay for ever, or undo what its successor has saved.
   auto saved = asked.saved;
   std::erase_if(saved, [&](const auto& each) {
     const auto* row = find_topic(each.topic);
@@ -247,13 +246,13 @@ mirrors::plan_update(const wire::mirror_update& asked, const metadata& topics,
   for (auto row : asked.rows) {
     row.link = asked.link;
     if (auto why = refusal_of_mirror_row(*this, row, topics, planned.size()))
-      refused.push_back({.subject = row.name, .trouble = std::move(*why)});
+      refused.push_back({.subject = row.name, .error = std::move(*why)});
     else if (!planned.insert(row.name).second)
-      return mirror_plan_refused("the update has two rows of topic " + row.name);
+      return plan_refused("the update has two rows of topic " + row.name);
     else
       entries.emplace_back(mirror_topic_kept{std::move(row)});
   }
   return entries;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

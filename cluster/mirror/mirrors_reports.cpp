@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 void mirror_reports::take(const wire::mirror_report& report, const mirrors& table,
                           const metadata& topics, std::uint64_t now_ns) {
@@ -53,7 +53,7 @@ void mirror_reports::take_topic(node_id node, const wire::mirror_topic_report& r
     progress.complete_ms = std::max(progress.complete_ms, each.complete_ms);
     if (each.source_end >= 0)
       progress.source_end = each.source_end;
-    progress.trouble = each.trouble;
+    progress.error = each.error;
     heard_ns = now_ns;
   }
 }
@@ -100,8 +100,8 @@ wire::mirror_link_status mirror_reports::status_of(const wire::mirror_link& link
 wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& row,
                                                     const metadata& topics, bool partitions,
                                                     std::uint64_t now_ns) const {
-  wire::mirror_topic_status status{.row = row, .trouble = row.trouble};
-  wire::mirror_trouble of_partition;
+  wire::mirror_topic_status status{.row = row, .error = row.error};
+  wire::mirror_error of_partition;
   if (!partitions)
     status.row.partitions.clear();
   const auto* known = row.deleted ? nullptr : topics.find(row.name);
@@ -125,7 +125,7 @@ wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& ro
                at != heard.partitions.end() && heard.id == known->id) {
       progress = at->second.progress;
       if (!row.is_fetched() || now_ns > at->second.heard_ns + trouble_lasts_ns)
-        progress.trouble = {};
+        progress.error = {};
     }
     progress.partition = partition;
     has_lag = has_lag && progress.end >= 0 && progress.source_end >= 0;
@@ -135,17 +135,17 @@ wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& ro
     if (!row.is_forked() || partition == 0 || partition < row.partitions.size())
       status.complete_ms = std::min(status.complete_ms, progress.complete_ms);
     if (!of_partition.is_set())
-      of_partition = progress.trouble;
+      of_partition = progress.error;
     if (partitions)
       status.partitions.push_back(std::move(progress));
   }
-  // Only a fetched topic has troubles of partitions. The trouble in its row is that of a failed
+  // Only a fetched topic has errors of partitions. The error in its row is that of a failed
   // operation, and stays until the next one, so it must not hide why the copy waits now.
   if (of_partition.is_set())
-    status.trouble = std::move(of_partition);
+    status.error = std::move(of_partition);
   if (has_lag)
     status.lag = lag;
   return status;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -12,7 +12,7 @@
 
 #include "cluster/mirror/mirrors.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 class mirror_reports {
  public:
@@ -74,4 +74,4 @@ class mirror_reports {
   std::map<std::string, heard_topic> topics_;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -5,7 +5,7 @@
 #include "cluster/mirror/mirrors_shapes.hpp"
 #include "wire/compaction_settings.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -27,16 +27,16 @@ bool is_link_address(std::string_view address) {
 
 // The narrow pattern is read as a name. Only a * of the wide one matches its *, so the wide pattern
 // then has all its names.
-bool mirror_pattern_covers(std::string_view wide, std::string_view narrow) {
+bool pattern_covers(std::string_view wide, std::string_view narrow) {
   const std::string pattern{wide};
   return wire::matches_patterns({&pattern, 1}, narrow);
 }
 
 // Two patterns with a * share a name if their beginnings agree, and their ends too.
-bool mirror_patterns_meet(std::string_view one, std::string_view other) {
+bool patterns_meet(std::string_view one, std::string_view other) {
   constexpr auto none = std::string_view::npos;
   if (one.find('*') == none || other.find('*') == none)
-    return mirror_pattern_covers(one, other) || mirror_pattern_covers(other, one);
+    return pattern_covers(one, other) || pattern_covers(other, one);
   const auto head = [](std::string_view text) { return text.substr(0, text.find('*')); };
   const auto tail = [](std::string_view text) { return text.substr(text.rfind('*') + 1); };
   return (one.starts_with(head(other)) || other.starts_with(head(one))) &&
@@ -49,7 +49,7 @@ std::vector<std::string_view> open_group_patterns(const wire::mirror_link& link,
   std::vector<std::string_view> open;
   for (const std::string_view pattern : link.groups) {
     const auto excludes = [pattern](std::string_view each) {
-      return each.starts_with('!') && mirror_pattern_covers(each.substr(1), pattern);
+      return each.starts_with('!') && pattern_covers(each.substr(1), pattern);
     };
     if (!pattern.starts_with('!') && std::ranges::none_of(link.groups, excludes) &&
         std::ranges::none_of(other.groups, excludes))
@@ -68,7 +68,7 @@ std::string flaw_of_link_patterns(const std::vector<std::string>& patterns, cons
   return {};
 }
 
-std::string mirror_state_text(const wire::mirror_topic& row) {
+std::string state_text(const wire::mirror_topic& row) {
   if (row.deleted)
     return "deleted";
   return is_in_recopy(row) ? "being copied again" : std::string{wire::to_text(row.state)};
@@ -159,7 +159,7 @@ std::string flaw_beside_links(const mirrors& table, const wire::mirror_link& lin
     const auto theirs = open_group_patterns(*other, link);
     for (const auto ours : open_group_patterns(link, *other))
       for (const auto each : theirs)
-        if (mirror_patterns_meet(ours, each))
+        if (patterns_meet(ours, each))
           return "--groups '" + wire::mirror_text(ours) + "' overlaps '" + wire::mirror_text(each) +
                  "' of the link " + name +
                  ", and only one link copies a group: add the topics to that link, or exclude the "
@@ -185,7 +185,7 @@ row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request&
   if (effect.done)
     return std::optional<wire::mirror_topic>{};
   if (!effect.fits)
-    return refuse("is " + mirror_state_text(row) + ": " + effect.needs);
+    return refuse("is " + state_text(row) + ": " + effect.needs);
   auto next = row;
   ++next.revision;
   next.state = effect.state;
@@ -201,7 +201,7 @@ row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request&
       fails_over || (asked.verb == wire::mirror_verb::give_back && row.order.failover);
   next.order.renumber = asked.order.renumber && asked.verb == wire::mirror_verb::give_back;
   if (!fails_over || row.state != wire::mirror_state::stopped)
-    next.trouble = {};
+    next.error = {};
   return std::optional{std::move(next)};
 }
 
@@ -248,10 +248,10 @@ std::vector<mirror_entry> plan_reading_only(const mirrors& table) {
     const bool cuts_over = row->state == state::sealing && !row->order.failover;
     if (cuts_over || row->state == state::returning) {
       next.step = wire::mirror_step::none;
-      next.trouble = {wire::mirror_cause::local_failure,
-                      std::string{"lance new-cluster has ended the "} +
-                          (cuts_over ? "cut-over" : "return") +
-                          ", and has left the fence at the source as it was"};
+      next.error = {wire::mirror_cause::local_failure,
+                    std::string{"lance new-cluster has ended the "} +
+                        (cuts_over ? "cut-over" : "return") +
+                        ", and has left the fence at the source as it was"};
     }
     if (cuts_over || row->state == state::forwarding)
       next.state = state::following;
@@ -279,7 +279,7 @@ std::string why_not_deleted(const mirrors& table, std::string_view topic) {
   const auto* link = row == nullptr ? nullptr : table.find_link(row->link);
   if (link == nullptr || row->state == wire::mirror_state::own)
     return {};
-  const auto is = "topic " + row->name + " is a mirror (" + mirror_state_text(*row) + ")";
+  const auto is = "topic " + row->name + " is a mirror (" + state_text(*row) + ")";
   if (row->step != wire::mirror_step::none)
     return is + ": wait until lnc mirror status " + link->name + " shows that this has ended";
   if (row->state == wire::mirror_state::stopped || !wire::matches_patterns(link->topics, topic))
@@ -305,10 +305,10 @@ std::string why_not_changed(const mirrors& table, const topic& current,
       changes.compact.value_or(compacts) == compacts &&
       std::ranges::all_of(changes.settings, keeps))
     return {};
-  return "topic " + row->name + " is a mirror (" + mirror_state_text(*row) +
+  return "topic " + row->name + " is a mirror (" + state_text(*row) +
          "), and has the partitions and settings of its source: change them there, or take the "
          "topic over with lnc mirror cutover " +
          row->link + " " + row->name;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,5 +1,5 @@
 // These rules say what an operator's verb makes of a row of the table of mirrors, which changes a
-// course may write, and what clients may do with its topic. design.md has the states.
+// task may write, and what clients may do with its topic. design.md has the states.
 //
 // The functions are pure. An empty text means that nothing is refused.
 #pragma once
@@ -11,7 +11,7 @@
 
 #include "cluster/mirror/mirrors.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 [[nodiscard]] bool is_in_recopy(const wire::mirror_topic& row) noexcept;
 /// A return that renumbers saves offsets already before its recopy.
@@ -29,7 +29,7 @@ namespace lance::cluster {
 row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request& asked, bool exists,
                std::int64_t now_ms);
 
-/// Returns whether a course may take a row from one state and step to the other.
+/// Returns whether a task may take a row from one state and step to the other.
 [[nodiscard]] bool may_follow(const wire::mirror_topic& before,
                               const wire::mirror_topic& after) noexcept;
 
@@ -54,4 +54,4 @@ struct mirror_claim {
 [[nodiscard]] std::string why_not_changed(const mirrors& table, const topic& current,
                                           const wire::topic_policy& changes);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

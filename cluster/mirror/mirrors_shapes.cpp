@@ -7,7 +7,7 @@
 #include "wire/known_settings.hpp"
 #include "wire/remote_settings.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -34,8 +34,8 @@ wire::topic_policy policy_of_shape(const wire::mirror_shape& shape) {
   return policy;
 }
 
-tl::unexpected<wire::mirror_trouble> shape_refused(wire::mirror_cause cause, std::string_view why) {
-  return tl::unexpected{wire::mirror_trouble{cause, wire::mirror_text(why)}};
+tl::unexpected<wire::mirror_error> shape_refused(wire::mirror_cause cause, std::string_view why) {
+  return tl::unexpected{wire::mirror_error{cause, wire::mirror_text(why)}};
 }
 
 } // namespace
@@ -45,7 +45,7 @@ bool is_local_setting(std::string_view name) noexcept {
          name == wire::remote_ended_setting || name.ends_with(".replication.throttled.replicas");
 }
 
-tl::expected<std::optional<metadata_entry>, wire::mirror_trouble>
+tl::expected<std::optional<metadata_entry>, wire::mirror_error>
 plan_shape(const mirrors& table, const topic_facts& facts, std::string_view link,
            const wire::mirror_shape& shape, std::uint64_t now_s) {
   const auto* row = table.find_topic(shape.name);
@@ -78,7 +78,7 @@ plan_shape(const mirrors& table, const topic_facts& facts, std::string_view link
   return std::optional{std::move(*planned)};
 }
 
-tl::expected<std::optional<metadata_entry>, wire::mirror_trouble>
+tl::expected<std::optional<metadata_entry>, wire::mirror_error>
 plan_replacement(const mirrors& table, const metadata& topics, std::string_view link,
                  std::string_view name) {
   const auto* row = table.find_topic(name);
@@ -112,4 +112,4 @@ mirror_tables mirror_tables_of(const mirrors& table, const metadata& topics,
   return tables;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,5 +1,5 @@
 // These functions turn the shapes of an update into entries of the table of topics, and both tables
-// into what the courses read. The functions are pure.
+// into what the tasks read. The functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -7,21 +7,21 @@
 #include <string_view>
 
 #include "cluster/metadata/topic_checks.hpp"
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// A local setting names nodes or groups of this cluster, or repeats another setting. No shape
 /// changes it.
 [[nodiscard]] bool is_local_setting(std::string_view name) noexcept;
 
 /// Returns the entry that creates or changes the topic, or nothing if the topic has the shape.
-[[nodiscard]] tl::expected<std::optional<metadata_entry>, wire::mirror_trouble>
+[[nodiscard]] tl::expected<std::optional<metadata_entry>, wire::mirror_error>
 plan_shape(const mirrors& table, const topic_facts& facts, std::string_view link,
            const wire::mirror_shape& shape, std::uint64_t now_s);
 
 /// Returns the entry that deletes a topic in the step `replacing`, or nothing if it is gone.
-[[nodiscard]] tl::expected<std::optional<metadata_entry>, wire::mirror_trouble>
+[[nodiscard]] tl::expected<std::optional<metadata_entry>, wire::mirror_error>
 plan_replacement(const mirrors& table, const metadata& topics, std::string_view link,
                  std::string_view name);
 
@@ -29,4 +29,4 @@ plan_replacement(const mirrors& table, const metadata& topics, std::string_view 
 [[nodiscard]] mirror_tables mirror_tables_of(const mirrors& table, const metadata& topics,
                                              const topology& places);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

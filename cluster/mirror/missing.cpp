@@ -1,19 +1,19 @@
 // This file finds the records that the source has committed and this cluster lacks
-// (return_course.hpp).
+// (return_task.hpp).
 #include <algorithm>
 #include <map>
 #include <utility>
 
-#include "cluster/mirror/return_course.hpp"
 #include "cluster/mirror/return_reading.hpp"
+#include "cluster/mirror/return_task.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
 constexpr std::uint32_t missing_page_bytes = 2 * MiB;
 /// A producer repeats its batches within its delivery timeout. The search for them ends here, since
-/// a producer that has died with its site never appears in the log.
+/// a producer that has died with its target never appears in the log.
 constexpr std::uint64_t missing_search_bytes = 1024 * std::uint64_t{MiB};
 
 using missing_producer = std::pair<std::int64_t, std::int16_t>;
@@ -30,8 +30,8 @@ std::int64_t missing_last_sequence(const wire::kafka::batch_head& head) noexcept
 }
 
 // Removes the batches that their producers have repeated here, behind the fork.
-mirror_result<> missing_drop_repeated(std::vector<fetched_batch>& batches, mirror_site& site,
-                                      log_id log, std::int64_t fork, const site_extent& extent) {
+call_result<> drop_repeated(std::vector<fetched_batch>& batches, target_cluster& target, log_id log,
+                            std::int64_t fork, const target_extent& extent) {
   std::map<missing_producer, missing_sequences> producers;
   for (const auto& each : batches)
     if (const auto& head = each.head; head.producer >= 0 && !head.transactional)
@@ -40,7 +40,7 @@ mirror_result<> missing_drop_repeated(std::vector<fetched_batch>& batches, mirro
   std::uint64_t bytes = 0;
   for (auto next = std::max(fork, extent.start);
        open > 0 && next < extent.end && bytes < missing_search_bytes;) {
-    const auto local = site.read(log, next, return_read_bytes, false);
+    const auto local = target.read(log, next, return_read_bytes, false);
     if (!local)
       return tl::unexpected{local.error()};
     if (local->empty() || local->back().end <= next)
@@ -48,7 +48,7 @@ mirror_result<> missing_drop_repeated(std::vector<fetched_batch>& batches, mirro
     next = local->back().end;
     for (const auto& each : *local) {
       bytes += each.bytes.size();
-      const auto head = head_of_site_batch(each);
+      const auto head = head_of_target_batch(each);
       const auto known = producers.find({head.producer, head.producer_epoch});
       if (known == producers.end() || head.control || known->second.last >= known->second.sought)
         continue;
@@ -69,9 +69,9 @@ mirror_result<> missing_drop_repeated(std::vector<fetched_batch>& batches, mirro
 // Below the fork the log has each batch, so only those are missing that the fail-over has aborted.
 // Where retention or compaction has removed a batch here, the row's list of aborts decides. A list
 // that was cut at its bound proves nothing, so the batch then counts as missing.
-mirror_result<> missing_drop_kept(std::vector<fetched_batch>& batches, mirror_site& site,
-                                  const wire::mirror_topic& row, std::uint32_t partition,
-                                  log_id log, std::int64_t fork, const site_extent& extent) {
+call_result<> drop_kept(std::vector<fetched_batch>& batches, target_cluster& target,
+                        const wire::mirror_topic& row, std::uint32_t partition, log_id log,
+                        std::int64_t fork, const target_extent& extent) {
   std::erase_if(batches, [&](const fetched_batch& each) {
     return each.head.base_offset < fork && !each.head.transactional;
   });
@@ -80,16 +80,16 @@ mirror_result<> missing_drop_kept(std::vector<fetched_batch>& batches, mirror_si
   for (const auto& each : batches) {
     if (each.head.base_offset >= fork || each.head.base_offset < next)
       continue;
-    const auto local = site.read(log, each.head.base_offset, return_read_bytes, true);
+    const auto local = target.read(log, each.head.base_offset, return_read_bytes, true);
     if (!local)
       return tl::unexpected{local.error()};
     if (local->empty())
-      return return_trouble(wire::mirror_cause::open_transactions,
-                            "the fail-over has not yet aborted the open transactions of " +
-                                partition_text({row.name, partition}) + "; try again");
+      return failed_with(wire::mirror_cause::open_transactions,
+                         "the fail-over has not yet aborted the open transactions of " +
+                             partition_text({row.name, partition}) + "; try again");
     next = local->back().end;
     for (const auto& one : *local)
-      if (const auto head = head_of_site_batch(one); !head.is_blank())
+      if (const auto head = head_of_target_batch(one); !head.is_blank())
         aborted_here.emplace(head.base_offset, one.aborted);
   }
   std::erase_if(batches, [&](const fetched_batch& each) {
@@ -109,29 +109,29 @@ mirror_result<> missing_drop_kept(std::vector<fetched_batch>& batches, mirror_si
 
 } // namespace
 
-mirror_result<wire::missing_page> find_missing(const wire::ask_mirror_request& asked,
-                                               mirror_source& source, mirror_site& site) {
+call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& asked,
+                                             source_cluster& source, target_cluster& target) {
   using wire::mirror_cause;
-  const auto tables = site.tables();
+  const auto tables = target.tables();
   const auto* row = tables->table.find_topic(asked.topic);
   const auto here = tables->topics.find(asked.topic);
   const source_partition at{asked.topic, asked.partition};
-  // The next two refusals have no cause, because they judge the question, and no retry cures them.
+  // The next two refusals have no cause, because they decide the request, and no retry cures them.
   if (row == nullptr || row->link != asked.link.name || here == tables->topics.end() ||
       asked.partition >= here->second.logs.size())
-    return return_trouble(mirror_cause::none,
-                          "link " + asked.link.name + " has no " + partition_text(at));
+    return failed_with(mirror_cause::none,
+                       "link " + asked.link.name + " has no " + partition_text(at));
   if (!row->is_forked())
-    return return_trouble(mirror_cause::none,
-                          "topic " + row->name + " is " + std::string{wire::to_text(row->state)} +
-                              ", and has a fork only after a cut-over or a fail-over");
+    return failed_with(mirror_cause::none,
+                       "topic " + row->name + " is " + std::string{wire::to_text(row->state)} +
+                           ", and has a fork only after a cut-over or a fail-over");
   const auto there = describe_source_topic(source, asked.topic);
   if (!there)
     return tl::unexpected{there.error()};
   if (!row->uuid.empty() && there->uuid != row->uuid)
-    return return_trouble(mirror_cause::recreated,
-                          "the source's topic " + row->name +
-                              " was created again, so all of its records are missing here");
+    return failed_with(mirror_cause::recreated,
+                       "the source's topic " + row->name +
+                           " was created again, so all of its records are missing here");
   if (asked.partition >= there->partitions.size())
     return wire::missing_page{.next = 0, .end = 0};
   const auto start = source.offsets({&at, 1}, source_position::start, 0).front();
@@ -160,9 +160,9 @@ mirror_result<wire::missing_page> find_missing(const wire::ask_mirror_request& a
   if (!batches)
     return tl::unexpected{batches.error()};
   if (batches->empty())
-    return return_trouble(mirror_cause::unreachable, "the source has sent no records of " +
-                                                         partition_text(at) + " from offset " +
-                                                         std::to_string(page.next) + "; try again");
+    return failed_with(mirror_cause::unreachable, "the source has sent no records of " +
+                                                      partition_text(at) + " from offset " +
+                                                      std::to_string(page.next) + "; try again");
   page.next = std::min(page.end, batches->back().head.last_offset() + 1);
   std::erase_if(*batches, [&](const fetched_batch& each) {
     return each.aborted || each.head.control || each.head.is_blank() ||
@@ -170,13 +170,13 @@ mirror_result<wire::missing_page> find_missing(const wire::ask_mirror_request& a
   });
 
   const auto log = here->second.logs[asked.partition];
-  const auto extent = site.extents({&log, 1}).front();
+  const auto extent = target.extents({&log, 1}).front();
   if (!extent)
-    return return_trouble(mirror_cause::local_failure,
-                          partition_text(at) + " cannot be read here now; try again");
-  auto done = missing_drop_kept(*batches, site, *row, asked.partition, log, fork, *extent);
+    return failed_with(mirror_cause::local_failure,
+                       partition_text(at) + " cannot be read here now; try again");
+  auto done = drop_kept(*batches, target, *row, asked.partition, log, fork, *extent);
   if (done)
-    done = missing_drop_repeated(*batches, site, log, place.fork, *extent);
+    done = drop_repeated(*batches, target, log, place.fork, *extent);
   if (!done)
     return tl::unexpected{done.error()};
   for (const auto& each : *batches)
@@ -184,4 +184,4 @@ mirror_result<wire::missing_page> find_missing(const wire::ask_mirror_request& a
   return page;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -10,24 +10,24 @@
 #include "cluster/mirror/return_reading.hpp"
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
-mirror_result<std::vector<std::int64_t>>
-recopy_local_ends(mirror_site& site, const std::string& name, const mirrored_topic& topic) {
+call_result<std::vector<std::int64_t>> local_ends(target_cluster& target, const std::string& name,
+                                                  const mirrored_topic& topic) {
   std::vector<std::int64_t> ends;
-  for (const auto& each : site.extents(topic.logs)) {
+  for (const auto& each : target.extents(topic.logs)) {
     if (!each)
-      return return_trouble(wire::mirror_cause::local_failure,
-                            "a partition of " + name + " cannot be read here now");
+      return failed_with(wire::mirror_cause::local_failure,
+                         "a partition of " + name + " cannot be read here now");
     ends.push_back(each->end);
   }
   return ends;
 }
 
-mirror_result<std::vector<std::int64_t>> recopy_source_ends(mirror_source& source,
-                                                            const source_topic& topic) {
+call_result<std::vector<std::int64_t>> recopy_source_ends(source_cluster& source,
+                                                          const source_topic& topic) {
   std::vector<source_partition> all;
   all.reserve(topic.partitions.size());
   for (std::uint32_t partition = 0; partition < topic.partitions.size(); ++partition)
@@ -42,17 +42,16 @@ mirror_result<std::vector<std::int64_t>> recopy_source_ends(mirror_source& sourc
 }
 
 // A topic is deleted only while the source has one that can take its place.
-mirror_result<source_topic> recopy_original(mirror_source& source, const std::string& name) {
+call_result<source_topic> original_topic(source_cluster& source, const std::string& name) {
   auto topic = describe_source_topic(source, name);
   if (topic && topic->partitions.size() > wire::mirror_partitions_max)
-    return return_trouble(wire::mirror_cause::too_many_partitions,
-                          "the source's topic " + name + " has more than 1,024 partitions");
+    return failed_with(wire::mirror_cause::too_many_partitions,
+                       "the source's topic " + name + " has more than 1,024 partitions");
   return topic;
 }
 
 // Clients have seen the old base plus a term, and a term stays below the margin.
-mirror_result<std::int32_t> recopy_next_base(const wire::mirror_topic& row,
-                                             const source_topic& topic) {
+call_result<std::int32_t> next_base(const wire::mirror_topic& row, const source_topic& topic) {
   if (runtime::planted(runtime::plant::mirror_recopy_old_base))
     return row.epoch_base;
   std::int64_t base = row.epoch_base;
@@ -60,64 +59,63 @@ mirror_result<std::int32_t> recopy_next_base(const wire::mirror_topic& row,
     base = std::max<std::int64_t>(base, each.epoch);
   base += wire::mirror_epoch_margin;
   if (base > std::numeric_limits<std::int32_t>::max() - wire::mirror_epoch_margin)
-    return return_trouble(wire::mirror_cause::refused_by_source,
-                          "the leader epochs of " + row.name + " leave no room for another copy");
+    return failed_with(wire::mirror_cause::refused_by_source,
+                       "the leader epochs of " + row.name + " leave no room for another copy");
   return static_cast<std::int32_t>(base);
 }
 
 } // namespace
 
-mirror_result<> store_next_row(mirror_site& site, wire::mirror_topic row,
-                               std::vector<wire::mirror_offset> saved) {
+call_result<> store_next_row(target_cluster& target, wire::mirror_topic row,
+                             std::vector<wire::mirror_offset> saved) {
   ++row.revision;
   wire::mirror_update update{.link = row.link, .saved = std::move(saved)};
   update.rows.push_back(std::move(row));
-  const auto answer = site.update(update);
-  if (!answer)
-    return tl::unexpected{answer.error()};
-  if (answer->refused.empty())
+  const auto response = target.update(update);
+  if (!response)
+    return tl::unexpected{response.error()};
+  if (response->refused.empty())
     return {};
-  return return_trouble(wire::mirror_cause::local_failure,
-                        "the row of " + update.rows.front().name +
-                            " was not stored: " + answer->refused.front().trouble.detail);
+  return failed_with(wire::mirror_cause::local_failure,
+                     "the row of " + update.rows.front().name +
+                         " was not stored: " + response->refused.front().error.detail);
 }
 
-mirror_result<> lift_fence(const wire::mirror_topic& row, mirror_source& source,
-                           mirror_site& site) {
+call_result<> lift_fence(const wire::mirror_topic& row, source_cluster& source,
+                         target_cluster& target) {
   if (!row.fenced)
     return {};
-  const auto answer = site.update({.link = row.link, .asked = {row.name}});
-  if (!answer)
-    return tl::unexpected{answer.error()};
-  if (answer->standings.empty() || answer->standings.front().revision != row.revision)
-    return return_trouble(wire::mirror_cause::local_failure,
-                          "the row of " + row.name + " has changed");
+  const auto response = target.update({.link = row.link, .asked = {row.name}});
+  if (!response)
+    return tl::unexpected{response.error()};
+  if (response->standings.empty() || response->standings.front().revision != row.revision)
+    return failed_with(wire::mirror_cause::local_failure,
+                       "the row of " + row.name + " has changed");
   const auto fence = fence_of(row.name);
   auto lifted = source.delete_acls({&fence, 1});
-  return lifted || lifted.error().cause == wire::mirror_cause::no_fence ? mirror_result<>{}
-                                                                        : lifted;
+  return lifted || lifted.error().cause == wire::mirror_cause::no_fence ? call_result<>{} : lifted;
 }
 
-mirror_result<std::vector<wire::mirror_offset>>
-offsets_of_own_groups(mirror_site& site, const wire::mirror_topic& row) {
-  auto offsets = site.group_offsets(row.name);
+call_result<std::vector<wire::mirror_offset>> offsets_of_own_groups(target_cluster& target,
+                                                                    const wire::mirror_topic& row) {
+  auto offsets = target.group_offsets(row.name);
   if (!offsets)
     return offsets;
-  const auto tables = site.tables();
+  const auto tables = target.tables();
   std::set<std::string> copied;
   for (const auto& each : *offsets)
     if (const auto* link = tables->table.link_of_group(each.group);
         link != nullptr && link->name == row.link)
       copied.insert(each.group);
-  std::vector<wire::mirror_group_change> questions;
-  questions.reserve(copied.size());
+  std::vector<wire::mirror_group_change> requests;
+  requests.reserve(copied.size());
   for (const auto& group : copied)
-    questions.push_back({.group = group, .verb = wire::mirror_group_verb::inspect});
-  if (!questions.empty()) {
-    const auto answer = site.change_groups(row.link, questions);
-    if (!answer)
-      return tl::unexpected{answer.error()};
-    for (const auto& group : answer->own)
+    requests.push_back({.group = group, .verb = wire::mirror_group_verb::inspect});
+  if (!requests.empty()) {
+    const auto response = target.change_groups(row.link, requests);
+    if (!response)
+      return tl::unexpected{response.error()};
+    for (const auto& group : response->own)
       copied.erase(group);
   }
   std::erase_if(*offsets,
@@ -125,25 +123,25 @@ offsets_of_own_groups(mirror_site& site, const wire::mirror_topic& row) {
   return offsets;
 }
 
-mirror_result<> recopy_save(const wire::mirror_topic& row, mirror_source& source,
-                            mirror_site& site) {
-  const auto there = recopy_original(source, row.name);
+call_result<> recopy_save(const wire::mirror_topic& row, source_cluster& source,
+                          target_cluster& target) {
+  const auto there = original_topic(source, row.name);
   if (!there)
     return tl::unexpected{there.error()};
-  if (const auto base = recopy_next_base(row, *there); !base)
+  if (const auto base = next_base(row, *there); !base)
     return tl::unexpected{base.error()};
   auto parted = recopy_source_ends(source, *there);
   if (!parted)
     return tl::unexpected{parted.error()};
-  const auto tables = site.tables();
+  const auto tables = target.tables();
   std::vector<wire::mirror_offset> saved;
   if (const auto here = tables->topics.find(row.name); here != tables->topics.end()) {
-    const auto ends = recopy_local_ends(site, row.name, here->second);
+    const auto ends = local_ends(target, row.name, here->second);
     if (!ends)
       return tl::unexpected{ends.error()};
     for (std::size_t at = 0; at < parted->size(); ++at)
       (*parted)[at] = std::min((*parted)[at], at < ends->size() ? (*ends)[at] : 0);
-    auto offsets = offsets_of_own_groups(site, row);
+    auto offsets = offsets_of_own_groups(target, row);
     if (!offsets)
       return tl::unexpected{offsets.error()};
     saved = *std::move(offsets);
@@ -161,27 +159,27 @@ mirror_result<> recopy_save(const wire::mirror_topic& row, mirror_source& source
   std::erase_if(saved, [&](const auto& each) { return each.partition >= parted->size(); });
   for (auto& each : saved)
     each.offset = std::min(each.offset, next.partitions[each.partition].parted);
-  return store_next_row(site, std::move(next), std::move(saved));
+  return store_next_row(target, std::move(next), std::move(saved));
 }
 
-mirror_result<> recopy_replace(const wire::mirror_topic& row, mirror_source& source,
-                               mirror_site& site) {
-  const auto there = recopy_original(source, row.name);
+call_result<> recopy_replace(const wire::mirror_topic& row, source_cluster& source,
+                             target_cluster& target) {
+  const auto there = original_topic(source, row.name);
   if (!there)
     return tl::unexpected{there.error()};
-  const auto base = recopy_next_base(row, *there);
+  const auto base = next_base(row, *there);
   if (!base)
     return tl::unexpected{base.error()};
   if (row.order.fence)
-    if (auto lifted = lift_fence(row, source, site); !lifted)
+    if (auto lifted = lift_fence(row, source, target); !lifted)
       return lifted;
-  const auto deleted = site.update({.link = row.link, .replaced = {row.name}});
+  const auto deleted = target.update({.link = row.link, .replaced = {row.name}});
   if (!deleted)
     return tl::unexpected{deleted.error()};
   if (!deleted->refused.empty())
-    return return_trouble(wire::mirror_cause::local_failure,
-                          "topic " + row.name +
-                              " was not deleted: " + deleted->refused.front().trouble.detail);
+    return failed_with(wire::mirror_cause::local_failure,
+                       "topic " + row.name +
+                           " was not deleted: " + deleted->refused.front().error.detail);
   wire::mirror_topic next{
       .name = row.name,
       .link = row.link,
@@ -196,18 +194,18 @@ mirror_result<> recopy_replace(const wire::mirror_topic& row, mirror_source& sou
   next.partitions.resize(there->partitions.size());
   for (std::size_t at = 0; at < next.partitions.size(); ++at)
     next.partitions[at].parted = at < row.partitions.size() ? row.partitions[at].parted : 0;
-  return store_next_row(site, std::move(next));
+  return store_next_row(target, std::move(next));
 }
 
 // The offsets follow the ends of the new logs, so that no group stands above an end, and each has
 // offsets if the copy stops halfway.
-mirror_result<> recopy_restore(const wire::mirror_topic& row, mirror_source& source,
-                               mirror_site& site, bool gives_up) {
-  const auto tables = site.tables();
+call_result<> recopy_restore(const wire::mirror_topic& row, source_cluster& source,
+                             target_cluster& target, bool gives_up) {
+  const auto tables = target.tables();
   const auto here = tables->topics.find(row.name);
   if (here == tables->topics.end())
     return {}; // The catalog creates the topic.
-  const auto ends = recopy_local_ends(site, row.name, here->second);
+  const auto ends = local_ends(target, row.name, here->second);
   if (!ends)
     return tl::unexpected{ends.error()};
   std::map<std::string, std::vector<wire::mirror_offset>> groups;
@@ -227,7 +225,7 @@ mirror_result<> recopy_restore(const wire::mirror_topic& row, mirror_source& sou
     changes.push_back(
         {.group = group, .verb = wire::mirror_group_verb::restore, .offsets = std::move(offsets)});
   if (!changes.empty())
-    if (const auto sent = send_group_changes(row.link, site, std::move(changes)); !sent)
+    if (const auto sent = send_group_changes(row.link, target, std::move(changes)); !sent)
       return tl::unexpected{sent.error()};
   if (!behind.empty() && !gives_up) {
     // The logs get no more batches of a topic that the source has deleted and created again.
@@ -247,7 +245,7 @@ mirror_result<> recopy_restore(const wire::mirror_topic& row, mirror_source& sou
   next.step = wire::mirror_step::none;
   if (row.order.renumber) // The recopy is the last part of a return.
     next.state = wire::mirror_state::forwarding;
-  return store_next_row(site, std::move(next));
+  return store_next_row(target, std::move(next));
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -19,8 +19,8 @@ void return_add_run(std::vector<offset_run>& runs, const offset_run& run) {
 
 // Returns false if the records do not fit the head.
 template <class Visitor>
-bool return_visit_records(const wire::kafka::batch_head& head, byte_view batch,
-                          wire::kafka::expander& expander, Visitor visit) {
+bool visit_records(const wire::kafka::batch_head& head, byte_view batch,
+                   wire::kafka::expander& expander, Visitor visit) {
   using namespace wire::kafka;
   if (head.compression > codec::zstd)
     return false;
@@ -34,7 +34,7 @@ bool return_visit_records(const wire::kafka::batch_head& head, byte_view batch,
   return reader.whole();
 }
 
-std::size_t return_record_hash(const wire::kafka::record& record) {
+std::size_t record_hash(const wire::kafka::record& record) {
   constexpr std::size_t odd_factor = 0x9e37'79b9'7f4a'7c15U;
   std::size_t hash = 0;
   for (const auto& part : {record.key, record.value, std::optional{record.headers}})
@@ -68,8 +68,8 @@ void offset_translation::thin_out(std::span<const std::int64_t> needed) {
   runs_ = std::move(kept);
 }
 
-std::string_view why_renumbered(const site_batch& batch, std::int64_t expected) noexcept {
-  const auto head = head_of_site_batch(batch);
+std::string_view why_renumbered(const target_batch& batch, std::int64_t expected) noexcept {
+  const auto head = head_of_target_batch(batch);
   if (head.control || head.transactional)
     return "a transaction";
   if (head.is_blank() || head.has_gaps() || head.base_offset != expected ||
@@ -78,10 +78,10 @@ std::string_view why_renumbered(const site_batch& batch, std::int64_t expected) 
   return {};
 }
 
-mirror_result<returned_batch> batch_to_return(const site_batch& batch, bool renumber,
-                                              wire::kafka::expander& expander) {
+call_result<returned_batch> batch_to_return(const target_batch& batch, bool renumber,
+                                            wire::kafka::expander& expander) {
   using namespace wire::kafka;
-  auto head = head_of_site_batch(batch);
+  auto head = head_of_target_batch(batch);
   returned_batch made{.local_end = batch.end};
   if (batch.aborted || head.control || head.is_blank())
     return made;
@@ -89,15 +89,15 @@ mirror_result<returned_batch> batch_to_return(const site_batch& batch, bool renu
   if (head.has_gaps()) {
     batch_builder dense{made.bytes, {}};
     std::int64_t count = 0;
-    const bool whole = return_visit_records(head, batch.bytes, expander, [&](const record& each) {
+    const bool whole = visit_records(head, batch.bytes, expander, [&](const record& each) {
       dense.add(each.timestamp, each.key, each.value, static_cast<std::size_t>(each.header_count),
                 each.headers);
       return_add_run(made.runs, {each.offset, count++, 1});
     });
     if (!whole || !dense.finish(head.compression))
-      return return_trouble(wire::mirror_cause::local_failure,
-                            "the records at offset " + std::to_string(head.base_offset) +
-                                " cannot be read here");
+      return failed_with(wire::mirror_cause::local_failure, "the records at offset " +
+                                                                std::to_string(head.base_offset) +
+                                                                " cannot be read here");
     return made;
   }
   made.runs.push_back({head.base_offset, 0, head.records});
@@ -125,17 +125,14 @@ bool has_records_of(const fetched_batch& stored, const returned_batch& sent, std
   if (stored.head.is_blank())
     return true;
   std::vector<std::size_t> hashes;
-  if (!return_visit_records(
-          wire::kafka::read_batch_head(sent.bytes.data()), sent.bytes, expander,
-          [&](const record& each) { hashes.push_back(return_record_hash(each)); }))
+  if (!visit_records(wire::kafka::read_batch_head(sent.bytes.data()), sent.bytes, expander,
+                     [&](const record& each) { hashes.push_back(record_hash(each)); }))
     return false;
   bool equal = true;
-  const bool whole =
-      return_visit_records(stored.head, stored.bytes, expander, [&](const record& each) {
-        equal = equal &&
-                hashes[static_cast<std::size_t>(each.offset - offset)] == return_record_hash(each);
-      });
+  const bool whole = visit_records(stored.head, stored.bytes, expander, [&](const record& each) {
+    equal = equal && hashes[static_cast<std::size_t>(each.offset - offset)] == record_hash(each);
+  });
   return whole && equal;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -10,7 +10,7 @@
 
 #include "cluster/mirror/return_reading.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// The records of a run follow each other here, and at the source too.
 struct offset_run {
@@ -48,16 +48,16 @@ struct returned_batch {
 };
 
 /// Returns why the source cannot store the batch at the offset `expected`, or an empty text.
-[[nodiscard]] std::string_view why_renumbered(const site_batch& batch,
+[[nodiscard]] std::string_view why_renumbered(const target_batch& batch,
                                               std::int64_t expected) noexcept;
 /// Kafka refuses a batch with a broker's time, so that mark is cleared. With `renumber` the batch
 /// loses its gaps and its producer, and markers and aborted batches lose their records. Errors:
 /// local_failure, if the records cannot be read.
-[[nodiscard]] mirror_result<returned_batch> batch_to_return(const site_batch& batch, bool renumber,
-                                                            wire::kafka::expander& expander);
+[[nodiscard]] call_result<returned_batch> batch_to_return(const target_batch& batch, bool renumber,
+                                                          wire::kafka::expander& expander);
 /// Returns whether each record of `stored` is the one that `sent` had for its offset, when sent to
 /// `offset`. Times do not count, nor does the codec, because the source may change both.
 [[nodiscard]] bool has_records_of(const fetched_batch& stored, const returned_batch& sent,
                                   std::int64_t offset, wire::kafka::expander& expander);
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

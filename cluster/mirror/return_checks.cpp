@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "cluster/mirror/return_batches.hpp"
-#include "cluster/mirror/return_course.hpp"
+#include "cluster/mirror/return_task.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -18,20 +18,21 @@ constexpr int return_plan_reads_max = 1'024;
 
 } // namespace
 
-mirror_result<return_target>
-find_return_target(mirror_source& source, const wire::mirror_topic& row, std::size_t partitions) {
+call_result<return_destination> find_return_destination(source_cluster& source,
+                                                        const wire::mirror_topic& row,
+                                                        std::size_t partitions) {
   using wire::mirror_cause;
   auto topic = describe_source_topic(source, row.name);
   if (!topic)
     return tl::unexpected{topic.error()};
   if (!row.uuid.empty() && topic->uuid != row.uuid)
-    return return_trouble(mirror_cause::recreated,
-                          "the source's topic " + row.name + " was deleted and created again");
+    return failed_with(mirror_cause::recreated,
+                       "the source's topic " + row.name + " was deleted and created again");
   if (topic->partitions.size() < partitions)
-    return return_trouble(mirror_cause::refused_by_source,
-                          "topic " + row.name + " has " + std::to_string(partitions) +
-                              " partitions here and " + std::to_string(topic->partitions.size()) +
-                              " at the source: add the others there");
+    return failed_with(mirror_cause::refused_by_source,
+                       "topic " + row.name + " has " + std::to_string(partitions) +
+                           " partitions here and " + std::to_string(topic->partitions.size()) +
+                           " at the source: add the others there");
   const auto settings = std::move(source.settings({&row.name, 1}).front());
   if (!settings)
     return tl::unexpected{settings.error()};
@@ -43,32 +44,33 @@ find_return_target(mirror_source& source, const wire::mirror_topic& row, std::si
   }
   const auto watermarks = source.offsets(all, source_position::watermark, 0);
   const auto true_ends = source.epoch_ends(epochs);
-  return_target target{.topic = *std::move(topic)};
+  return_destination destination{.topic = *std::move(topic)};
   for (std::size_t at = 0; at < partitions; ++at) {
     if (!watermarks[at] || !true_ends[at])
       return tl::unexpected{watermarks[at] ? true_ends[at].error() : watermarks[at].error()};
     if (true_ends[at]->end > *watermarks[at])
-      return return_trouble(mirror_cause::unreachable,
-                            partition_text(all[at]) +
-                                " has records above its high watermark at the source");
-    target.ends.push_back(*watermarks[at]);
+      return failed_with(mirror_cause::unreachable,
+                         partition_text(all[at]) +
+                             " has records above its high watermark at the source");
+    destination.ends.push_back(*watermarks[at]);
   }
   const auto limit = wire::number_in(wire::value_of(*settings, "max.message.bytes"));
-  target.batch_bytes_max = limit && *limit >= 0 ? static_cast<std::uint64_t>(*limit)
-                                                : std::numeric_limits<std::uint64_t>::max();
-  target.sets_times = wire::value_of(*settings, "message.timestamp.type") == "LogAppendTime";
-  return target;
+  destination.batch_bytes_max = limit && *limit >= 0 ? static_cast<std::uint64_t>(*limit)
+                                                     : std::numeric_limits<std::uint64_t>::max();
+  destination.sets_times = wire::value_of(*settings, "message.timestamp.type") == "LogAppendTime";
+  return destination;
 }
 
-mirror_result<> judge_source_ends(const wire::mirror_topic& row, const return_target& target) {
-  for (std::uint32_t partition = 0; partition < target.ends.size(); ++partition) {
+call_result<> validate_source_ends(const wire::mirror_topic& row,
+                                   const return_destination& destination) {
+  for (std::uint32_t partition = 0; partition < destination.ends.size(); ++partition) {
     const auto place = fork_of_partition(row, partition);
-    const auto base = place.return_base < 0 ? target.ends[partition] : place.return_base;
+    const auto base = place.return_base < 0 ? destination.ends[partition] : place.return_base;
     if (base != place.fork)
-      return return_trouble(wire::mirror_cause::needs_renumber,
-                            partition_text({row.name, partition}) + " forked at offset " +
-                                std::to_string(place.fork) +
-                                ", but the source's own records end at " + std::to_string(base));
+      return failed_with(wire::mirror_cause::needs_renumber,
+                         partition_text({row.name, partition}) + " forked at offset " +
+                             std::to_string(place.fork) + ", but the source's own records end at " +
+                             std::to_string(base));
   }
   return {};
 }
@@ -79,19 +81,19 @@ return_scan::return_scan(const wire::mirror_topic& row, std::vector<log_id> logs
     next_.push_back(fork_of_partition(row, partition).fork);
 }
 
-mirror_result<> return_scan::measure(mirror_site& site) {
-  const auto extents = site.extents(logs_);
+call_result<> return_scan::measure(target_cluster& target) {
+  const auto extents = target.extents(logs_);
   std::vector<std::int64_t> ends;
   offsets_ = 0;
   for (std::uint32_t at = 0; at < logs_.size(); ++at) {
     if (!extents[at])
-      return return_trouble(wire::mirror_cause::local_failure,
-                            partition_text({topic_, at}) + " cannot be read here now");
+      return failed_with(wire::mirror_cause::local_failure,
+                         partition_text({topic_, at}) + " cannot be read here now");
     if (extents[at]->start > next_[at] && !renumber_)
-      return return_trouble(wire::mirror_cause::needs_renumber,
-                            partition_text({topic_, at}) + " no longer has the offsets from " +
-                                std::to_string(next_[at]) + " to below " +
-                                std::to_string(extents[at]->start));
+      return failed_with(wire::mirror_cause::needs_renumber,
+                         partition_text({topic_, at}) + " no longer has the offsets from " +
+                             std::to_string(next_[at]) + " to below " +
+                             std::to_string(extents[at]->start));
     next_[at] = std::max(next_[at], extents[at]->start);
     ends.push_back(extents[at]->end);
     offsets_ += static_cast<std::uint64_t>(std::max<std::int64_t>(ends.back() - next_[at], 0));
@@ -100,10 +102,10 @@ mirror_result<> return_scan::measure(mirror_site& site) {
   return {};
 }
 
-mirror_result<bool> return_scan::advance(mirror_site& site, const return_target& target,
-                                         std::uint64_t bytes) {
+call_result<bool> return_scan::advance(target_cluster& target,
+                                       const return_destination& destination, std::uint64_t bytes) {
   if (ends_.empty())
-    if (const auto measured = measure(site); !measured)
+    if (const auto measured = measure(target); !measured)
       return tl::unexpected{measured.error()};
   for (std::uint64_t read = 0; partition_ < logs_.size();) {
     auto& next = next_[partition_];
@@ -114,21 +116,21 @@ mirror_result<bool> return_scan::advance(mirror_site& site, const return_target&
     if (read >= bytes)
       return false;
     const auto where = partition_text({topic_, partition_});
-    const auto batches = site.read(logs_[partition_], next, return_read_bytes, false);
+    const auto batches = target.read(logs_[partition_], next, return_read_bytes, false);
     if (!batches || batches->empty() || batches->back().end <= next) {
       ends_.clear(); // Retention may have moved the start.
-      return return_trouble(wire::mirror_cause::local_failure, where + " cannot be read here now");
+      return failed_with(wire::mirror_cause::local_failure, where + " cannot be read here now");
     }
     for (const auto& each : *batches) {
       if (const auto why = why_renumbered(each, next); !why.empty() && !renumber_)
-        return return_trouble(wire::mirror_cause::needs_renumber,
-                              where + " has " + std::string{why} + " at offset " +
-                                  std::to_string(next) + ", beyond its fork");
-      if (each.bytes.size() > target.batch_bytes_max)
-        return return_trouble(wire::mirror_cause::refused_by_source,
-                              where + " has a batch of " + std::to_string(each.bytes.size()) +
-                                  " bytes: raise max.message.bytes of the source's topic");
-      has_append_times_ = has_append_times_ || head_of_site_batch(each).append_time;
+        return failed_with(wire::mirror_cause::needs_renumber,
+                           where + " has " + std::string{why} + " at offset " +
+                               std::to_string(next) + ", beyond its fork");
+      if (each.bytes.size() > destination.batch_bytes_max)
+        return failed_with(wire::mirror_cause::refused_by_source,
+                           where + " has a batch of " + std::to_string(each.bytes.size()) +
+                               " bytes: raise max.message.bytes of the source's topic");
+      has_append_times_ = has_append_times_ || head_of_target_batch(each).append_time;
       read += each.bytes.size() + wire::kafka::batch_head_bytes;
       next = each.end;
     }
@@ -136,21 +138,21 @@ mirror_result<bool> return_scan::advance(mirror_site& site, const return_target&
   return true;
 }
 
-mirror_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& asked,
-                                               mirror_source& source, mirror_site& site) {
+call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& asked,
+                                             source_cluster& source, target_cluster& target) {
   using wire::mirror_cause;
-  const auto tables = site.tables();
+  const auto tables = target.tables();
   const auto* row = tables->table.find_topic(asked.topic);
   const auto* link = tables->table.find_link(asked.link.name);
   const auto here = tables->topics.find(asked.topic);
   if (row == nullptr || link == nullptr || row->link != link->name || here == tables->topics.end())
-    return return_trouble(mirror_cause::local_failure,
-                          "link " + asked.link.name + " has no topic " + asked.topic);
+    return failed_with(mirror_cause::local_failure,
+                       "link " + asked.link.name + " has no topic " + asked.topic);
   const auto& logs = here->second.logs;
   wire::mirror_survey plan{.source_cluster = link->source_cluster};
   plan.topics.push_back({row->name, static_cast<std::uint32_t>(logs.size())});
-  const auto note = [&](const wire::mirror_trouble& trouble, bool blocks) {
-    plan.notes.push_back({"topic " + row->name, trouble, blocks});
+  const auto note = [&](const wire::mirror_error& error, bool blocks) {
+    plan.notes.push_back({"topic " + row->name, error, blocks});
   };
   const auto remark = [&](const std::string& text) { note({.detail = text}, false); };
   if (!row->is_forked()) {
@@ -159,24 +161,24 @@ mirror_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& a
          row->state != wire::mirror_state::forwarding);
     return plan;
   }
-  const auto target = find_return_target(source, *row, logs.size());
-  if (!target) {
-    note(target.error(), true);
+  const auto destination = find_return_destination(source, *row, logs.size());
+  if (!destination) {
+    note(destination.error(), true);
     // A note about a topic would get a fail-over as its remedy, but this topic is own already.
-    if (target.error().cause == mirror_cause::unreachable)
+    if (destination.error().cause == mirror_cause::unreachable)
       plan.notes.back().subject = "source";
     return plan;
   }
-  if (const auto ends = judge_source_ends(*row, *target); !ends && asked.renumber)
+  if (const auto ends = validate_source_ends(*row, *destination); !ends && asked.renumber)
     remark(ends.error().detail);
   else if (!ends)
     note(ends.error(), true);
   return_scan scan{*row, logs, asked.renumber};
-  const auto until_ns = site.steady_ns() + return_plan_ns;
-  mirror_result<bool> done{false};
+  const auto until_ns = target.steady_ns() + return_plan_ns;
+  call_result<bool> done{false};
   for (int reads = 0;
-       done && !*done && reads < return_plan_reads_max && site.steady_ns() < until_ns; ++reads)
-    done = scan.advance(site, *target, return_read_bytes);
+       done && !*done && reads < return_plan_reads_max && target.steady_ns() < until_ns; ++reads)
+    done = scan.advance(target, *destination, return_read_bytes);
   if (!done)
     note(done.error(), true);
   else
@@ -186,9 +188,9 @@ mirror_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& a
   if (asked.renumber)
     remark("the committed records beyond the forks get new offsets, the offsets of groups are "
            "translated, and the topic here is deleted and copied again");
-  if (target->sets_times || scan.has_append_times())
+  if (destination->sets_times || scan.has_append_times())
     remark("the times of the returned records change, because of LogAppendTime");
   return plan;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -7,9 +7,9 @@
 
 #include "cluster/mirror/return_reading.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
-struct return_target {
+struct return_destination {
   source_topic topic{};
   std::vector<std::int64_t> ends{}; ///< The list has the source's end for each local partition.
   std::uint64_t batch_bytes_max = 0;
@@ -17,12 +17,13 @@ struct return_target {
 };
 /// Errors: those of the source, recreated, refused_by_source (it has too few partitions), and
 /// unreachable while a high watermark is below the end of its log.
-[[nodiscard]] mirror_result<return_target>
-find_return_target(mirror_source& source, const wire::mirror_topic& row, std::size_t partitions);
+[[nodiscard]] call_result<return_destination> find_return_destination(source_cluster& source,
+                                                                      const wire::mirror_topic& row,
+                                                                      std::size_t partitions);
 
 /// Returns needs_renumber if the source does not end where a return with the same offsets begins.
-[[nodiscard]] mirror_result<> judge_source_ends(const wire::mirror_topic& row,
-                                                const return_target& target);
+[[nodiscard]] call_result<> validate_source_ends(const wire::mirror_topic& row,
+                                                 const return_destination& destination);
 
 /// Reads the logs of a topic from their forks to their present ends, a part at a time.
 class return_scan {
@@ -31,14 +32,14 @@ class return_scan {
 
   /// Reads about `bytes` of batches, and returns true at the end. Errors: needs_renumber,
   /// refused_by_source (a batch is too large), local_failure.
-  [[nodiscard]] mirror_result<bool> advance(mirror_site& site, const return_target& target,
-                                            std::uint64_t bytes);
+  [[nodiscard]] call_result<bool>
+  advance(target_cluster& target, const return_destination& destination, std::uint64_t bytes);
   /// Returns the offsets between the forks and the ends, once advance() has succeeded.
   [[nodiscard]] std::uint64_t offsets() const noexcept { return offsets_; }
   [[nodiscard]] bool has_append_times() const noexcept { return has_append_times_; }
 
  private:
-  [[nodiscard]] mirror_result<> measure(mirror_site& site);
+  [[nodiscard]] call_result<> measure(target_cluster& target);
 
   std::string topic_;
   std::vector<log_id> logs_;
@@ -50,4 +51,4 @@ class return_scan {
   bool has_append_times_ = false;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

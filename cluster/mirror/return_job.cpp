@@ -8,7 +8,7 @@
 #include "cluster/mirror/recopy.hpp"
 #include "runtime/log.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -22,20 +22,20 @@ constexpr std::uint64_t return_short_pass_ns = 1 * s_in_ns;
 constexpr std::uint64_t return_long_pass_ns = 10 * s_in_ns;
 constexpr std::uint32_t return_passes_enough = 10;
 
-wire::mirror_trouble return_open_transaction(const source_partition& at) {
+wire::mirror_error open_transaction_error(const source_partition& at) {
   return {wire::mirror_cause::open_transactions,
           partition_text(at) + " has an open transaction here: stop the transactional producers"};
 }
 
 } // namespace
 
-return_job::return_job(wire::mirror_topic row, std::vector<log_id> logs, mirror_source& source,
-                       mirror_site& site)
-    : row_(std::move(row)), logs_(std::move(logs)), source_(source), site_(site),
+return_job::return_job(wire::mirror_topic row, std::vector<log_id> logs, source_cluster& source,
+                       target_cluster& target)
+    : row_(std::move(row)), logs_(std::move(logs)), source_(source), target_(target),
       scan_(row_, logs_, row_.order.renumber) {}
 
-mirror_result<> return_job::store(wire::mirror_topic next, std::vector<wire::mirror_offset> saved) {
-  auto stored = store_next_row(site_, next, std::move(saved));
+call_result<> return_job::store(wire::mirror_topic next, std::vector<wire::mirror_offset> saved) {
+  auto stored = store_next_row(target_, next, std::move(saved));
   if (stored) {
     row_ = std::move(next);
     ++row_.revision;
@@ -46,17 +46,17 @@ mirror_result<> return_job::store(wire::mirror_topic next, std::vector<wire::mir
 
 // Each job raises the revision when it begins. So a former leader of `__meta` stops here, before it
 // changes the source.
-mirror_result<wire::mirror_standing> return_job::confirm() {
-  const auto answer = site_.update({.link = row_.link, .asked = {row_.name}});
-  if (!answer)
-    return tl::unexpected{answer.error()};
-  if (answer->standings.empty() || answer->standings.front().revision != row_.revision)
-    return return_trouble(wire::mirror_cause::local_failure,
-                          "the row of " + row_.name + " has changed");
-  return answer->standings.front();
+call_result<wire::mirror_standing> return_job::confirm() {
+  const auto response = target_.update({.link = row_.link, .asked = {row_.name}});
+  if (!response)
+    return tl::unexpected{response.error()};
+  if (response->standings.empty() || response->standings.front().revision != row_.revision)
+    return failed_with(wire::mirror_cause::local_failure,
+                       "the row of " + row_.name + " has changed");
+  return response->standings.front();
 }
 
-mirror_result<std::uint64_t> return_job::step() {
+call_result<std::uint64_t> return_job::step() {
   obstacle_ = {};
   if (!sender_)
     return begin();
@@ -72,19 +72,19 @@ mirror_result<std::uint64_t> return_job::step() {
 }
 
 // Nothing changes at the source before all checks have passed. A successor skips the scan, because
-// the sender judges each batch again.
-mirror_result<std::uint64_t> return_job::begin() {
-  if (!target_) {
-    auto target = find_return_target(source_, row_, logs_.size());
-    if (!target)
-      return tl::unexpected{target.error()};
-    target_ = *std::move(target);
+// the sender checks each batch again.
+call_result<std::uint64_t> return_job::begin() {
+  if (!destination_) {
+    auto destination = find_return_destination(source_, row_, logs_.size());
+    if (!destination)
+      return tl::unexpected{destination.error()};
+    destination_ = *std::move(destination);
   }
-  if (const auto ends = judge_source_ends(row_, *target_); !ends && !row_.order.renumber)
+  if (const auto ends = validate_source_ends(row_, *destination_); !ends && !row_.order.renumber)
     return tl::unexpected{ends.error()};
   const bool has_begun = fork_of_partition(row_, 0).return_base >= 0;
   if (!has_begun) {
-    const auto checked = scan_.advance(site_, *target_, return_scan_bytes);
+    const auto checked = scan_.advance(target_, *destination_, return_scan_bytes);
     if (!checked)
       return tl::unexpected{checked.error()};
     ++progress_;
@@ -96,22 +96,22 @@ mirror_result<std::uint64_t> return_job::begin() {
   for (std::uint32_t partition = 0; partition < logs_.size(); ++partition) {
     auto& place = next.partitions[partition] = fork_of_partition(row_, partition);
     if (place.return_base < 0)
-      place.return_base = target_->ends[partition];
+      place.return_base = destination_->ends[partition];
   }
   if (const auto stored = store(std::move(next)); !stored)
     return tl::unexpected{stored.error()};
-  sender_.emplace(row_, logs_, source_, site_);
+  sender_.emplace(row_, logs_, source_, target_);
   return has_begun ? return_takeover_pause_ns : std::uint64_t{0};
 }
 
-mirror_result<std::uint64_t> return_job::send(const wire::mirror_standing& standing) {
+call_result<std::uint64_t> return_job::send(const wire::mirror_standing& standing) {
   if (needs_resume_) {
-    auto target = find_return_target(source_, row_, logs_.size());
-    if (!target)
-      return tl::unexpected{target.error()};
-    if (const auto resumed = sender_->resume(*std::move(target)); !resumed)
+    auto destination = find_return_destination(source_, row_, logs_.size());
+    if (!destination)
+      return tl::unexpected{destination.error()};
+    if (const auto resumed = sender_->resume(*std::move(destination)); !resumed)
       return tl::unexpected{resumed.error()};
-    if (const auto lifted = lift_fence(row_, source_, site_); !lifted)
+    if (const auto lifted = lift_fence(row_, source_, target_); !lifted)
       return tl::unexpected{lifted.error()};
     needs_resume_ = false;
   }
@@ -130,7 +130,7 @@ mirror_result<std::uint64_t> return_job::send(const wire::mirror_standing& stand
 }
 
 // While writers are held, the leaders confirm their ends, which are therefore final.
-mirror_result<> return_job::find_goals() {
+call_result<> return_job::find_goals() {
   std::vector<result<wire::mirror_log_state>> sealed;
   if (row_.step == wire::mirror_step::holding) {
     std::vector<wire::mirror_log_request> requests;
@@ -138,33 +138,33 @@ mirror_result<> return_job::find_goals() {
     for (const auto log : logs_)
       requests.push_back(
           {.log = log, .verb = wire::mirror_log_verb::seal, .revision = row_.revision});
-    sealed = site_.ask_logs(requests);
+    sealed = target_.ask_logs(requests);
   }
-  const auto extents = site_.extents(logs_);
-  std::vector<site_extent> goals;
+  const auto extents = target_.extents(logs_);
+  std::vector<target_extent> goals;
   for (std::uint32_t at = 0; at < logs_.size(); ++at) {
     if (!extents[at] || (!sealed.empty() && !sealed[at]))
-      return return_trouble(wire::mirror_cause::local_failure,
-                            partition_text({row_.name, at}) + " has no leader here that answers");
+      return failed_with(wire::mirror_cause::local_failure,
+                         partition_text({row_.name, at}) + " has no leader here that answers");
     goals.push_back(sealed.empty()
                         ? *extents[at]
-                        : site_extent{extents[at]->start, sealed[at]->stable, sealed[at]->end});
+                        : target_extent{extents[at]->start, sealed[at]->stable, sealed[at]->end});
     if (!row_.order.renumber && goals.back().start > sender_->source_end(at))
-      return return_trouble(wire::mirror_cause::needs_renumber,
-                            partition_text({row_.name, at}) + " no longer has offset " +
-                                std::to_string(sender_->source_end(at)));
+      return failed_with(wire::mirror_cause::needs_renumber,
+                         partition_text({row_.name, at}) + " no longer has offset " +
+                             std::to_string(sender_->source_end(at)));
   }
   goals_ = std::move(goals);
-  pass_began_ns_ = site_.steady_ns();
+  pass_began_ns_ = target_.steady_ns();
   return {};
 }
 
-mirror_result<std::uint64_t> return_job::end_pass() {
+call_result<std::uint64_t> return_job::end_pass() {
   const bool holds = row_.step == wire::mirror_step::holding;
   const auto goals = std::exchange(goals_, {});
   for (std::uint32_t at = 0; at < goals.size(); ++at)
     if (goals[at].stable < goals[at].end) {
-      obstacle_ = return_open_transaction({row_.name, at});
+      obstacle_ = open_transaction_error({row_.name, at});
       // A held log takes no marker, so the transaction could not end.
       if (holds)
         return tl::unexpected{obstacle_};
@@ -172,7 +172,7 @@ mirror_result<std::uint64_t> return_job::end_pass() {
     }
   if (holds)
     return finish().map([] { return std::uint64_t{0}; });
-  const auto pass_ns = site_.steady_ns() - pass_began_ns_;
+  const auto pass_ns = target_.steady_ns() - pass_began_ns_;
   if (pass_ns > (++passes_ < return_passes_enough ? return_short_pass_ns : return_long_pass_ns))
     return std::uint64_t{0};
   auto next = row_;
@@ -181,7 +181,7 @@ mirror_result<std::uint64_t> return_job::end_pass() {
 }
 
 // The link's credentials need not cover a group outside its patterns.
-mirror_result<> return_job::commit_offsets(const std::vector<wire::mirror_offset>& offsets) {
+call_result<> return_job::commit_offsets(const std::vector<wire::mirror_offset>& offsets) {
   std::map<std::string, std::vector<wire::mirror_offset>> groups;
   for (const auto& each : offsets)
     groups[each.group].push_back(each);
@@ -191,11 +191,11 @@ mirror_result<> return_job::commit_offsets(const std::vector<wire::mirror_offset
   names.reserve(groups.size());
   for (const auto& [name, its] : groups)
     names.push_back(name);
-  const auto tables = site_.tables();
+  const auto tables = target_.tables();
   const auto members = source_.members(names);
   for (std::size_t at = 0; at < names.size(); ++at) {
     auto done = members[at].and_then([&](std::uint32_t count) {
-      return count > 0 ? mirror_result<>{} : source_.commit(groups[names[at]]);
+      return count > 0 ? call_result<>{} : source_.commit(groups[names[at]]);
     });
     if (done)
       continue;
@@ -211,39 +211,39 @@ mirror_result<> return_job::commit_offsets(const std::vector<wire::mirror_offset
   return {};
 }
 
-mirror_result<> return_job::finish() {
-  const auto target = find_return_target(source_, row_, logs_.size());
-  if (!target)
-    return tl::unexpected{target.error()};
+call_result<> return_job::finish() {
+  const auto destination = find_return_destination(source_, row_, logs_.size());
+  if (!destination)
+    return tl::unexpected{destination.error()};
   // Equal ends do not prove equal records: the source may have been truncated and written again.
   // The fetcher finds a later truncation by the epochs of `target`.
-  const auto partings = find_partings(source_, site_, row_, logs_);
+  const auto partings = find_partings(source_, target_, row_, logs_);
   auto next = row_;
   for (std::uint32_t at = 0; at < logs_.size(); ++at) {
     if (!partings[at])
       return tl::unexpected{partings[at].error()};
     const auto parted = *partings[at];
     if (parted >= 0 && !row_.order.renumber)
-      return return_trouble(wire::mirror_cause::needs_renumber,
-                            partition_text({row_.name, at}) +
-                                " has other records at the source from offset " +
-                                std::to_string(parted) + " on, below its fork");
+      return failed_with(wire::mirror_cause::needs_renumber,
+                         partition_text({row_.name, at}) +
+                             " has other records at the source from offset " +
+                             std::to_string(parted) + " on, below its fork");
     const auto end = sender_->source_end(at);
-    if (target->ends[at] != end)
-      return return_trouble(
-          target->ends[at] < end ? wire::mirror_cause::truncated
-                                 : wire::mirror_cause::still_written,
-          partition_text({row_.name, at}) + " ends at offset " + std::to_string(target->ends[at]) +
-              " at the source, but the returned records at " + std::to_string(end));
+    if (destination->ends[at] != end)
+      return failed_with(destination->ends[at] < end ? wire::mirror_cause::truncated
+                                                     : wire::mirror_cause::still_written,
+                         partition_text({row_.name, at}) + " ends at offset " +
+                             std::to_string(destination->ends[at]) +
+                             " at the source, but the returned records at " + std::to_string(end));
     auto& place = next.partitions[at];
     if (row_.order.renumber)
       place = {.parted = std::min(parted < 0 ? place.fork : parted, place.return_base)};
     else
       place = {.parted = place.parted,
                .returned = end,
-               .returned_epoch = target->topic.partitions[at].epoch};
+               .returned_epoch = destination->topic.partitions[at].epoch};
   }
-  auto offsets = offsets_of_own_groups(site_, row_);
+  auto offsets = offsets_of_own_groups(target_, row_);
   if (!offsets)
     return tl::unexpected{offsets.error()};
   std::erase_if(*offsets, [&](const auto& each) { return each.partition >= logs_.size(); });
@@ -253,7 +253,7 @@ mirror_result<> return_job::finish() {
     return committed;
   next.fenced = false;
   next.order.failover = false;
-  next.trouble = {};
+  next.error = {};
   next.aborted.clear();
   next.aborted_count = 0;
   if (row_.order.renumber) {
@@ -268,7 +268,7 @@ mirror_result<> return_job::finish() {
 
 // The row keeps `return_base`, so that the next return resumes. If the source's records are not the
 // returned ones, they count as its own tail from now on.
-mirror_result<> return_job::fail(wire::mirror_trouble why) {
+call_result<> return_job::fail(wire::mirror_error why) {
   if (const auto standing = confirm(); !standing)
     return tl::unexpected{standing.error()};
   auto next = row_;
@@ -282,8 +282,8 @@ mirror_result<> return_job::fail(wire::mirror_trouble why) {
       place.return_base = -1;
   next.state = wire::mirror_state::own;
   next.step = wire::mirror_step::none;
-  next.trouble = std::move(why);
+  next.error = std::move(why);
   return store(std::move(next));
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

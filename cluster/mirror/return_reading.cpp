@@ -7,7 +7,7 @@
 
 #include "wire/kafka/error_names.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -15,7 +15,7 @@ namespace {
 constexpr int return_fetch_waits_max = 600;
 
 // A marker ends its producer's aborted transaction, whatever the marker says.
-void return_mark_aborted(std::vector<fetched_batch>& batches, std::vector<source_aborted> aborted) {
+void mark_aborted(std::vector<fetched_batch>& batches, std::vector<source_aborted> aborted) {
   std::ranges::sort(aborted, {}, &source_aborted::first_offset);
   auto next = aborted.begin();
   std::set<std::int64_t> producers;
@@ -29,46 +29,46 @@ void return_mark_aborted(std::vector<fetched_batch>& batches, std::vector<source
   }
 }
 
-mirror_result<std::vector<fetched_batch>> return_split_batches(const source_records& answer) {
+call_result<std::vector<fetched_batch>> split_batches(const source_records& response) {
   using namespace wire::kafka;
   using wire::mirror_cause;
   constexpr std::size_t length_end_byte = 12;
   constexpr std::size_t version_byte = 16;
-  const auto where = partition_text(answer.asked.at) + " at the source";
-  if (answer.error != 0)
-    return return_trouble(answer.error == static_cast<int>(error_code::topic_authorization_failed)
-                              ? mirror_cause::not_authorized
-                              : mirror_cause::unreachable,
-                          where + " cannot be read: " + error_name(answer.error));
+  const auto where = partition_text(response.asked.at) + " at the source";
+  if (response.error != 0)
+    return failed_with(response.error == static_cast<int>(error_code::topic_authorization_failed)
+                           ? mirror_cause::not_authorized
+                           : mirror_cause::unreachable,
+                       where + " cannot be read: " + error_name(response.error));
   std::vector<fetched_batch> batches;
-  auto next = answer.asked.offset;
-  auto left = answer.batches;
+  auto next = response.asked.offset;
+  auto left = response.batches;
   while (left.size() >= batch_head_bytes) {
     if (left[version_byte] != std::byte{batch_version})
-      return return_trouble(mirror_cause::old_format, where + " has records of before Kafka 0.11");
+      return failed_with(mirror_cause::old_format, where + " has records of before Kafka 0.11");
     const auto head = read_batch_head(left.data());
     const auto size = static_cast<std::size_t>(std::max(head.length, 0)) + length_end_byte;
     if (size < batch_head_bytes || head.base_offset < 0 || head.last_offset_delta < 0 ||
         head.records < 0 || head.base_offset > std::numeric_limits<std::int64_t>::max() / 2 ||
         (!batches.empty() && head.base_offset < next))
-      return return_trouble(mirror_cause::bad_answer, where + " has a malformed batch");
+      return failed_with(mirror_cause::bad_answer, where + " has a malformed batch");
     if (size > left.size())
       break;
     const auto bytes = left.first(size);
     left = left.subspan(size);
     if (batch_checksum(bytes) != head.checksum)
-      return return_trouble(mirror_cause::corrupt_batch, where + " has a wrong CRC at offset " +
-                                                             std::to_string(head.base_offset));
+      return failed_with(mirror_cause::corrupt_batch,
+                         where + " has a wrong CRC at offset " + std::to_string(head.base_offset));
     if (head.last_offset() < next)
       continue;
     next = head.last_offset() + 1;
     batches.push_back({head, false, {bytes.begin(), bytes.end()}});
   }
   if (batches.empty() && !left.empty())
-    return return_trouble(mirror_cause::batch_too_large,
-                          where + " has sent only a part of the batch at offset " +
-                              std::to_string(next));
-  return_mark_aborted(batches, answer.aborted);
+    return failed_with(mirror_cause::batch_too_large,
+                       where + " has sent only a part of the batch at offset " +
+                           std::to_string(next));
+  mark_aborted(batches, response.aborted);
   return batches;
 }
 
@@ -84,46 +84,46 @@ wire::mirror_fork fork_of_partition(const wire::mirror_topic& row, std::uint32_t
   return place;
 }
 
-mirror_result<source_topic> describe_source_topic(mirror_source& source, const std::string& name) {
+call_result<source_topic> describe_source_topic(source_cluster& source, const std::string& name) {
   auto catalog = source.catalog({&name, 1});
   if (!catalog)
     return tl::unexpected{catalog.error()};
   const auto found = std::ranges::find(catalog->topics, name, &source_topic::name);
   if (found == catalog->topics.end())
-    return return_trouble(wire::mirror_cause::not_listed, "the source has no topic " + name);
-  if (found->trouble.is_set())
-    return tl::unexpected{found->trouble};
+    return failed_with(wire::mirror_cause::not_listed, "the source has no topic " + name);
+  if (found->error.is_set())
+    return tl::unexpected{found->error};
   return std::move(*found);
 }
 
-mirror_result<std::vector<fetched_batch>>
-read_source_batches(mirror_source& source, const source_topic& topic, std::uint32_t partition,
+call_result<std::vector<fetched_batch>>
+read_source_batches(source_cluster& source, const source_topic& topic, std::uint32_t partition,
                     std::int64_t from, const source_fetch_limits& limits) {
   const source_offset asked{{topic.name, partition}, from};
   if (partition >= topic.partitions.size() || topic.partitions[partition].broker < 0)
-    return return_trouble(wire::mirror_cause::unreachable,
-                          partition_text(asked.at) + " has no leader at the source");
+    return failed_with(wire::mirror_cause::unreachable,
+                       partition_text(asked.at) + " has no leader at the source");
   source.start_fetch(topic.partitions[partition].broker, {&asked, 1}, limits);
   for (int waits = 0; waits < return_fetch_waits_max; ++waits) {
     const auto ended = source.finish_fetches(1 * s_in_ns);
     if (ended.empty())
       continue;
-    const auto& answer = ended.front();
-    if (answer.trouble.is_set())
-      return tl::unexpected{answer.trouble};
-    if (answer.partitions.empty())
-      return return_trouble(wire::mirror_cause::throttled,
-                            "the source throttles reads of " + partition_text(asked.at));
-    return return_split_batches(answer.partitions.front());
+    const auto& response = ended.front();
+    if (response.error.is_set())
+      return tl::unexpected{response.error};
+    if (response.partitions.empty())
+      return failed_with(wire::mirror_cause::throttled,
+                         "the source throttles reads of " + partition_text(asked.at));
+    return split_batches(response.partitions.front());
   }
-  return return_trouble(wire::mirror_cause::unreachable,
-                        "the source does not answer a Fetch for " + partition_text(asked.at));
+  return failed_with(wire::mirror_cause::unreachable,
+                     "the source does not answer a Fetch for " + partition_text(asked.at));
 }
 
-wire::kafka::batch_head head_of_site_batch(const site_batch& batch) noexcept {
+wire::kafka::batch_head head_of_target_batch(const target_batch& batch) noexcept {
   return batch.bytes.size() < wire::kafka::batch_head_bytes
              ? wire::kafka::batch_head{.base_offset = batch.from}
              : wire::kafka::read_batch_head(batch.bytes.data());
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

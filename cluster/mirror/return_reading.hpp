@@ -6,17 +6,17 @@
 #include <string>
 #include <vector>
 
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// One read of either side takes about this number of bytes.
 inline constexpr std::uint32_t return_read_bytes = 1 * MiB;
 
-[[nodiscard]] inline tl::unexpected<wire::mirror_trouble> return_trouble(wire::mirror_cause cause,
-                                                                         std::string_view detail) {
-  return tl::unexpected{wire::mirror_trouble{cause, wire::mirror_text(detail)}};
+[[nodiscard]] inline tl::unexpected<wire::mirror_error> failed_with(wire::mirror_cause cause,
+                                                                    std::string_view detail) {
+  return tl::unexpected{wire::mirror_error{cause, wire::mirror_text(detail)}};
 }
 /// Returns a text such as `partition 3 of orders`.
 [[nodiscard]] std::string partition_text(const source_partition& at);
@@ -25,8 +25,8 @@ inline constexpr std::uint32_t return_read_bytes = 1 * MiB;
                                                   std::uint32_t partition);
 
 /// Returns the source's description of one topic. Errors: those of the catalog, and not_listed.
-[[nodiscard]] mirror_result<source_topic> describe_source_topic(mirror_source& source,
-                                                                const std::string& name);
+[[nodiscard]] call_result<source_topic> describe_source_topic(source_cluster& source,
+                                                              const std::string& name);
 
 struct fetched_batch {
   wire::kafka::batch_head head{};
@@ -35,11 +35,11 @@ struct fetched_batch {
 };
 /// Returns the intact batches from the one that has `from`. The list is empty if the source has no
 /// batch there yet. `topic` is the source's latest description.
-[[nodiscard]] mirror_result<std::vector<fetched_batch>>
-read_source_batches(mirror_source& source, const source_topic& topic, std::uint32_t partition,
+[[nodiscard]] call_result<std::vector<fetched_batch>>
+read_source_batches(source_cluster& source, const source_topic& topic, std::uint32_t partition,
                     std::int64_t from, const source_fetch_limits& limits);
 
-/// Returns the head of a batch that the site has read. A batch without bytes counts as blank.
-[[nodiscard]] wire::kafka::batch_head head_of_site_batch(const site_batch& batch) noexcept;
+/// Returns the head of a batch that the target has read. A batch without bytes counts as blank.
+[[nodiscard]] wire::kafka::batch_head head_of_target_batch(const target_batch& batch) noexcept;
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

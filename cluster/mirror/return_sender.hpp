@@ -5,7 +5,7 @@
 // The source's end is the cursor. A sender that finds records behind `return_base` compares them
 // with those that it would send, so it neither doubles a record nor takes another writer's for one.
 //
-// One thread owns a sender, with its source and its site. The calls block for a bounded time.
+// One thread owns a sender, with its source and its target. The calls block for a bounded time.
 #pragma once
 
 #include <cstdint>
@@ -15,21 +15,21 @@
 #include "cluster/mirror/return_batches.hpp"
 #include "cluster/mirror/return_checks.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 class return_sender {
  public:
   /// Each partition of the row has its `return_base`.
   return_sender(const wire::mirror_topic& row, const std::vector<log_id>& logs,
-                mirror_source& source, mirror_site& site);
+                source_cluster& source, target_cluster& target);
 
   /// Takes the source's present ends. The call is needed before the first advance(), and after an
   /// error. Errors: truncated, if the source has lost records that it had acknowledged.
-  [[nodiscard]] mirror_result<> resume(return_target target);
+  [[nodiscard]] call_result<> resume(return_destination destination);
   /// Sends or compares a bounded number of batches, and returns true when each partition has
   /// reached its goal. Errors: still_written (the source has foreign records), needs_renumber,
   /// refused_by_source, and those that a retry may cure.
-  [[nodiscard]] mirror_result<bool> advance(const std::vector<site_extent>& goals);
+  [[nodiscard]] call_result<bool> advance(const std::vector<target_extent>& goals);
 
   [[nodiscard]] std::int64_t source_end(std::uint32_t partition) const {
     return partitions_[partition].next_source;
@@ -50,21 +50,21 @@ class return_sender {
     std::deque<returned_batch> queue{};
   };
 
-  [[nodiscard]] mirror_result<> fill(partition_state& one, const site_extent& goal);
-  [[nodiscard]] mirror_result<> compare(partition_state& one);
-  [[nodiscard]] mirror_result<> send_fronts();
-  [[nodiscard]] mirror_result<> bound_translations();
+  [[nodiscard]] call_result<> fill(partition_state& one, const target_extent& goal);
+  [[nodiscard]] call_result<> compare(partition_state& one);
+  [[nodiscard]] call_result<> send_fronts();
+  [[nodiscard]] call_result<> bound_translations();
   void pop(partition_state& one);
 
-  mirror_source& source_;
-  mirror_site& site_;
+  source_cluster& source_;
+  target_cluster& target_;
   std::string topic_;
   bool renumber_;
   std::vector<partition_state> partitions_;
-  return_target target_;
+  return_destination destination_;
   wire::kafka::expander expander_;
   std::size_t queued_bytes_ = 0;
   std::uint64_t progress_ = 0;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

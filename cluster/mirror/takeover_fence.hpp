@@ -9,30 +9,30 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 class takeover_fences {
  public:
-  explicit takeover_fences(mirror_source& source) : source_(source) {}
+  explicit takeover_fences(source_cluster& source) : source_(source) {}
 
   /// Returns whether the fence exists. Errors: no_fence, if the source has no authorizer, or if a
   /// new fence would lock out the readers.
-  [[nodiscard]] mirror_result<bool> exists(const std::string& topic);
+  [[nodiscard]] call_result<bool> exists(const std::string& topic);
   /// These brokers check the rights of a batch and pass it to its leader, as LANCE's nodes do.
   void set_forwarders(std::vector<std::int32_t> brokers) { forwarders_ = std::move(brokers); }
   /// Succeeds if each forwarder and each leader of a partition of the topic shows the fence.
-  [[nodiscard]] mirror_result<> holds(const source_topic& topic);
-  [[nodiscard]] mirror_result<> create(const std::vector<std::string>& topics);
-  [[nodiscard]] mirror_result<> lift(const std::vector<std::string>& topics);
+  [[nodiscard]] call_result<> holds(const source_topic& topic);
+  [[nodiscard]] call_result<> create(const std::vector<std::string>& topics);
+  [[nodiscard]] call_result<> lift(const std::vector<std::string>& topics);
 
  private:
-  [[nodiscard]] const mirror_result<std::vector<wire::acl>>& acls_at(std::int32_t broker);
+  [[nodiscard]] const call_result<std::vector<wire::acl>>& acls_at(std::int32_t broker);
 
-  mirror_source& source_;
+  source_cluster& source_;
   std::vector<std::int32_t> forwarders_;
-  std::map<std::int32_t, mirror_result<std::vector<wire::acl>>> acls_;
+  std::map<std::int32_t, call_result<std::vector<wire::acl>>> acls_;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

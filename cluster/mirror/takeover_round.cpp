@@ -3,31 +3,31 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/mirror/catalog_course.hpp"
+#include "cluster/mirror/catalog_task.hpp"
 #include "cluster/mirror/fetch_history.hpp"
-#include "cluster/mirror/group_course.hpp"
+#include "cluster/mirror/group_task.hpp"
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
 constexpr std::uint64_t takeover_quiet_ns = s_in_ns;
 
-tl::unexpected<wire::mirror_trouble> takeover_waits(const std::string& detail) {
+tl::unexpected<wire::mirror_error> waiting_for(const std::string& detail) {
   return tl::unexpected{
-      wire::mirror_trouble{wire::mirror_cause::timed_out, wire::mirror_text(detail)}};
+      wire::mirror_error{wire::mirror_cause::timed_out, wire::mirror_text(detail)}};
 }
 
-tl::unexpected<wire::mirror_trouble> takeover_log_failed(std::size_t partition, errc code) {
-  return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::local_failure,
-                                             "partition " + std::to_string(partition) +
-                                                 " of this cluster answers " +
-                                                 std::string{wire_code(code)}}};
+tl::unexpected<wire::mirror_error> log_failed(std::size_t partition, errc code) {
+  return tl::unexpected{wire::mirror_error{wire::mirror_cause::local_failure,
+                                           "partition " + std::to_string(partition) +
+                                               " of this cluster answers " +
+                                               std::string{wire_code(code)}}};
 }
 
 // Waiting does not cure these causes, so a cut-over fails at once.
-bool takeover_is_hopeless(wire::mirror_cause cause) noexcept {
+bool is_fatal(wire::mirror_cause cause) noexcept {
   using wire::mirror_cause;
   return cause == mirror_cause::no_fence || cause == mirror_cause::not_authorized ||
          cause == mirror_cause::login_refused || cause == mirror_cause::bad_credentials ||
@@ -35,15 +35,15 @@ bool takeover_is_hopeless(wire::mirror_cause cause) noexcept {
          cause == mirror_cause::recreated || cause == mirror_cause::truncated;
 }
 
-bool takeover_checks_fence(const wire::mirror_topic& row) noexcept {
+bool checks_fence(const wire::mirror_topic& row) noexcept {
   return row.order.fence && !runtime::planted(runtime::plant::mirror_end_before_fence);
 }
 
 // Returns the row with its forks, in the state `own`.
-mirror_result<wire::mirror_topic>
-takeover_own_row(wire::mirror_topic own, std::span<const result<wire::mirror_log_state>> sealed) {
+call_result<wire::mirror_topic> own_row(wire::mirror_topic own,
+                                        std::span<const result<wire::mirror_log_state>> sealed) {
   own.state = wire::mirror_state::own;
-  own.trouble = {};
+  own.error = {};
   own.partitions.resize(sealed.size());
   own.aborted.clear();
   own.aborted_count = 0;
@@ -57,7 +57,7 @@ takeover_own_row(wire::mirror_topic own, std::span<const result<wire::mirror_log
   }
   for (std::uint32_t at = 0; at < sealed.size(); ++at) {
     if (!sealed[at])
-      return takeover_log_failed(at, sealed[at].error().code);
+      return log_failed(at, sealed[at].error().code);
     own.partitions[at].fork = sealed[at]->end;
     own.partitions[at].stable = sealed[at]->stable;
     own.partitions[at].source_end = -1;
@@ -71,7 +71,7 @@ takeover_own_row(wire::mirror_topic own, std::span<const result<wire::mirror_log
 }
 
 template <class Test>
-std::vector<takeover_topic*> takeover_listed(std::vector<takeover_topic>& topics, Test test) {
+std::vector<takeover_topic*> listed_topics(std::vector<takeover_topic>& topics, Test test) {
   std::vector<takeover_topic*> found;
   for (auto& topic : topics)
     if (topic.there && test(topic))
@@ -79,8 +79,8 @@ std::vector<takeover_topic*> takeover_listed(std::vector<takeover_topic>& topics
   return found;
 }
 
-void takeover_read_ends(mirror_source& source, const std::vector<takeover_topic*>& topics,
-                        offsets_by_topic (*ends_of)(mirror_source&, source_topics)) {
+void read_ends(source_cluster& source, const std::vector<takeover_topic*>& topics,
+               offsets_by_topic (*ends_of)(source_cluster&, source_topics)) {
   std::vector<const source_topic*> asked;
   asked.reserve(topics.size());
   for (const auto* topic : topics)
@@ -102,7 +102,7 @@ void takeover_round::fail_over(std::vector<takeover_topic>& topics) {
     auto& row = topic.sealed;
     if (!row)
       continue;
-    const auto progress = site_.progress(row->name);
+    const auto progress = target_.progress(row->name);
     if (!progress)
       continue;
     for (const auto& each : *progress)
@@ -133,9 +133,9 @@ void takeover_round::cut_over(std::vector<takeover_topic>& topics) {
     topic.there = find_source_topic(catalog, topic.row);
   look(topics);
   for (auto& topic : topics) {
-    const auto done = topic.there.and_then([&](const source_topic* there) -> mirror_result<> {
+    const auto done = topic.there.and_then([&](const source_topic* there) -> call_result<> {
       if (topic.row.order.fence && lacks_epochs(*there))
-        return tl::unexpected{wire::mirror_trouble{
+        return tl::unexpected{wire::mirror_error{
             wire::mirror_cause::no_fence,
             "the source tells no leader epochs, as a LANCE behind one address does, so no fence is "
             "certain: stop its producers, and use --fence none"}};
@@ -164,35 +164,34 @@ void takeover_round::cut_over(std::vector<takeover_topic>& topics) {
   finish(&source_);
 }
 
-// Each question goes to the source once for all topics. The order matters: the ends are final only
+// Each request goes to the source once for all topics. The order matters: the ends are final only
 // if they are read after the fences were seen, and the epochs are checked after the ends.
 void takeover_round::look(std::vector<takeover_topic>& topics) {
   using wire::mirror_step;
-  seal(takeover_listed(
+  seal(listed_topics(
       topics, [](const takeover_topic& topic) { return topic.row.step == mirror_step::stopping; }));
-  const auto settling = takeover_listed(topics, [](const takeover_topic& topic) {
+  const auto settling = listed_topics(topics, [](const takeover_topic& topic) {
     return topic.row.step == mirror_step::draining ||
            (topic.row.step == mirror_step::stopping && topic.sealed);
   });
-  // `fences_` keeps the answers of the brokers, by which drain() and stop() then judge.
+  // `fences_` keeps the responses of the brokers, by which drain() and stop() then decide.
   for (const auto* topic : settling)
-    if (takeover_checks_fence(topic->row))
+    if (checks_fence(topic->row))
       (void)fences_.holds(**topic->there);
-  looked_ns_ = site_.steady_ns();
-  looked_ms_ = site_.wall_ms();
-  takeover_read_ends(source_,
-                     takeover_listed(topics,
-                                     [](const takeover_topic& topic) {
-                                       return topic.row.step == mirror_step::quieting &&
-                                              topic.nodes_know;
-                                     }),
-                     source_ends_of);
-  takeover_read_ends(source_, settling, settled_ends_of);
-  read_extents(takeover_listed(topics, [this](const takeover_topic& topic) {
+  looked_ns_ = target_.steady_ns();
+  looked_ms_ = target_.wall_ms();
+  read_ends(source_,
+            listed_topics(topics,
+                          [](const takeover_topic& topic) {
+                            return topic.row.step == mirror_step::quieting && topic.nodes_know;
+                          }),
+            source_ends_of);
+  read_ends(source_, settling, settled_ends_of);
+  read_extents(listed_topics(topics, [this](const takeover_topic& topic) {
     return topic.row.step == mirror_step::draining && topic.ends && logs_of(topic.row) != nullptr;
   }));
 
-  const auto stopping = takeover_listed(topics, [](const takeover_topic& topic) {
+  const auto stopping = listed_topics(topics, [](const takeover_topic& topic) {
     return topic.row.step == mirror_step::stopping && topic.sealed &&
            !runtime::planted(runtime::plant::mirror_epoch_unchecked);
   });
@@ -200,19 +199,19 @@ void takeover_round::look(std::vector<takeover_topic>& topics) {
   copied.reserve(stopping.size());
   for (const auto* topic : stopping)
     copied.push_back({&topic->row, *logs_of(topic->row)});
-  auto partings = find_partings(source_, site_, copied);
+  auto partings = find_partings(source_, target_, copied);
   for (std::size_t at = 0; at < stopping.size(); ++at)
     stopping[at]->partings = std::move(partings[at]);
 }
 
-mirror_result<> takeover_round::quiet(takeover_topic& topic, const source_topic& there) {
+call_result<> takeover_round::quiet(takeover_topic& topic, const source_topic& there) {
   auto& memory = *topic.memory;
   // A cut-over that cannot fence fails before it has made producers wait for long.
   if (topic.row.order.fence && memory.ends.empty())
     if (const auto exists = fences_.exists(topic.row.name); !exists)
       return tl::unexpected{exists.error()};
   if (!topic.nodes_know)
-    return takeover_waits("a node of this cluster has not confirmed that it forwards no more");
+    return waiting_for("a node of this cluster has not confirmed that it forwards no more");
   auto& ends = topic.ends;
   if (!ends)
     return tl::unexpected{ends.error()};
@@ -220,7 +219,7 @@ mirror_result<> takeover_round::quiet(takeover_topic& topic, const source_topic&
     if (!memory.ends.empty() && !memory.sequences)
       memory.sequences = source_sequences_of(source_, there);
     memory.ends = std::move(*ends);
-    memory.ends_ns = site_.steady_ns();
+    memory.ends_ns = target_.steady_ns();
   } else if (looked_ns_ - memory.ends_ns >= takeover_quiet_ns) {
     go_to(topic.row, wire::mirror_step::fencing);
     return {};
@@ -231,16 +230,16 @@ mirror_result<> takeover_round::quiet(takeover_topic& topic, const source_topic&
   }
   if (memory.sequences && is_overdue(topic.row))
     return tl::unexpected{still_written_by(*memory.sequences, source_sequences_of(source_, there))};
-  return takeover_waits("the source's ends have not yet stood still for a second");
+  return waiting_for("the source's ends have not yet stood still for a second");
 }
 
-mirror_result<> takeover_round::fence(takeover_topic& topic, const source_topic& there) {
+call_result<> takeover_round::fence(takeover_topic& topic, const source_topic& there) {
   if (topic.row.order.fence) {
     const auto exists = fences_.exists(topic.row.name);
     if (!exists)
       return tl::unexpected{exists.error()};
     if (!*exists && is_overdue(topic.row))
-      return takeover_waits("the source does not show the fence");
+      return waiting_for("the source does not show the fence");
     // A fence that the operator has created is not the link's, so `undoing` leaves it alone.
     if (!*exists && !topic.row.fenced) {
       auto row = topic.row;
@@ -250,10 +249,10 @@ mirror_result<> takeover_round::fence(takeover_topic& topic, const source_topic&
     }
     if (!*exists) {
       fenced_.push_back(topic.row.name);
-      if (takeover_checks_fence(topic.row))
+      if (checks_fence(topic.row))
         return {};
     }
-    if (takeover_checks_fence(topic.row))
+    if (checks_fence(topic.row))
       if (auto holds = fences_.holds(there); !holds)
         return holds;
   }
@@ -261,18 +260,18 @@ mirror_result<> takeover_round::fence(takeover_topic& topic, const source_topic&
   return {};
 }
 
-mirror_result<> takeover_round::drain(takeover_topic& topic, const source_topic& there) {
+call_result<> takeover_round::drain(takeover_topic& topic, const source_topic& there) {
   const auto& row = topic.row;
   if (!topic.memory->has_shape)
     return shapes_copied_;
   const auto* logs = logs_of(row);
   if (logs == nullptr || logs->size() != there.partitions.size()) {
     topic.memory->has_shape = false;
-    return takeover_waits("the topic does not yet have the source's " +
-                          std::to_string(there.partitions.size()) + " partitions");
+    return waiting_for("the topic does not yet have the source's " +
+                       std::to_string(there.partitions.size()) + " partitions");
   }
   // A partition may have moved to a broker that has not applied the fence.
-  if (takeover_checks_fence(row))
+  if (checks_fence(row))
     if (auto holds = fences_.holds(there); !holds)
       return holds;
   const auto& ends = topic.ends;
@@ -287,17 +286,17 @@ mirror_result<> takeover_round::drain(takeover_topic& topic, const source_topic&
   const auto& extents = topic.extents;
   for (std::size_t at = 0; at < extents.size(); ++at) {
     if (!extents[at])
-      return takeover_log_failed(at, extents[at].error().code);
+      return log_failed(at, extents[at].error().code);
     if (extents[at]->end != (*ends)[at])
-      return takeover_waits("the copy of partition " + std::to_string(at) + " ends at " +
-                            std::to_string(extents[at]->end) + ", and the source at " +
-                            std::to_string((*ends)[at]));
+      return waiting_for("the copy of partition " + std::to_string(at) + " ends at " +
+                         std::to_string(extents[at]->end) + ", and the source at " +
+                         std::to_string((*ends)[at]));
   }
   drained_.push_back(row);
   return {};
 }
 
-mirror_result<> takeover_round::stop(takeover_topic& topic, const source_topic& there) {
+call_result<> takeover_round::stop(takeover_topic& topic, const source_topic& there) {
   auto& row = topic.sealed;
   if (!row)
     return tl::unexpected{row.error()};
@@ -310,25 +309,25 @@ mirror_result<> takeover_round::stop(takeover_topic& topic, const source_topic& 
       return tl::unexpected{ends.error()};
     if (!std::ranges::equal(*ends, row->partitions, {}, {}, &wire::mirror_fork::fork))
       return tl::unexpected{
-          wire::mirror_trouble{wire::mirror_cause::still_written,
-                               "the source has taken records while the logs were being sealed"}};
+          wire::mirror_error{wire::mirror_cause::still_written,
+                             "the source has taken records while the logs were being sealed"}};
   }
   // Equal ends do not prove equal records: the source may have been truncated and written again.
   for (const auto& parted : topic.partings) {
     if (!parted)
       return tl::unexpected{parted.error()};
     if (*parted >= 0)
-      return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::truncated,
-                                                 "the source has lost copied records from offset " +
-                                                     std::to_string(*parted) + " on"}};
+      return tl::unexpected{wire::mirror_error{wire::mirror_cause::truncated,
+                                               "the source has lost copied records from offset " +
+                                                   std::to_string(*parted) + " on"}};
   }
   // The source has no open transaction, so the marker of one that is open here will never come.
   if (row->aborted_count > 0 && !runtime::planted(runtime::plant::mirror_local_abort)) {
     auto stopped = topic.row;
     stopped.state = wire::mirror_state::stopped;
-    stopped.trouble = {wire::mirror_cause::compaction_overtook,
-                       "the source has removed the markers of transactions that are open in the "
-                       "copy, and a cut-over would abort their records"};
+    stopped.error = {wire::mirror_cause::compaction_overtook,
+                     "the source has removed the markers of transactions that are open in the "
+                     "copy, and a cut-over would abort their records"};
     go_to(std::move(stopped), wire::mirror_step::none);
     return {};
   }
@@ -340,7 +339,7 @@ mirror_result<> takeover_round::stop(takeover_topic& topic, const source_topic& 
   return {};
 }
 
-mirror_result<> takeover_round::abort_named(const wire::mirror_topic& row) {
+call_result<> takeover_round::abort_named(const wire::mirror_topic& row) {
   const auto& named = row.order.abort_transactions;
   if (named.empty())
     return {};
@@ -364,7 +363,7 @@ void takeover_round::import_for_drained() {
     return;
   transactions_.reset();
   const auto imported = transactions().and_then([this](const std::vector<source_transaction>& all) {
-    return site_.import_transactions(imports_of(all));
+    return target_.import_transactions(imports_of(all));
   });
   for (const auto& row : drained_)
     if (imported || (row.order.force && !transactions()))
@@ -381,8 +380,8 @@ void takeover_round::read_extents(const std::vector<takeover_topic*>& topics) {
   }
   if (all.empty())
     return;
-  const auto answers = site_.extents(all);
-  std::span left{answers};
+  const auto responses = target_.extents(all);
+  std::span left{responses};
   for (auto* topic : topics) {
     const auto own = left.first(logs_of(topic->row)->size());
     topic->extents.assign(own.begin(), own.end());
@@ -397,20 +396,20 @@ void takeover_round::seal(const std::vector<takeover_topic*>& topics) {
       for (const auto log : *logs)
         requests.push_back(
             {.log = log, .verb = wire::mirror_log_verb::seal, .revision = topic->row.revision});
-  const auto answers = site_.ask_logs(requests);
-  std::span left{answers};
+  const auto responses = target_.ask_logs(requests);
+  std::span left{responses};
   for (auto* topic : topics) {
     const auto* logs = logs_of(topic->row);
     if (logs == nullptr) {
-      topic->sealed = takeover_waits("the topic has not been created in this cluster");
+      topic->sealed = waiting_for("the topic has not been created in this cluster");
       continue;
     }
-    topic->sealed = takeover_own_row(topic->row, left.first(logs->size()));
+    topic->sealed = own_row(topic->row, left.first(logs->size()));
     left = left.subspan(logs->size());
   }
 }
 
-const mirror_result<std::vector<source_transaction>>& takeover_round::transactions() {
+const call_result<std::vector<source_transaction>>& takeover_round::transactions() {
   if (!transactions_)
     transactions_ = source_.transactions();
   return *transactions_;
@@ -422,7 +421,7 @@ const std::vector<log_id>* takeover_round::logs_of(const wire::mirror_topic& row
 }
 
 bool takeover_round::is_overdue(const wire::mirror_topic& row) const noexcept {
-  return site_.wall_ms() - row.ordered_ms >= static_cast<std::int64_t>(row.order.timeout_ms);
+  return target_.wall_ms() - row.ordered_ms >= static_cast<std::int64_t>(row.order.timeout_ms);
 }
 
 void takeover_round::go_to(wire::mirror_topic row, wire::mirror_step step) {
@@ -431,18 +430,17 @@ void takeover_round::go_to(wire::mirror_topic row, wire::mirror_step step) {
   changed_.push_back(std::move(row));
 }
 
-void takeover_round::wait_or_fail(const wire::mirror_topic& row,
-                                  const wire::mirror_trouble& trouble) {
+void takeover_round::wait_or_fail(const wire::mirror_topic& row, const wire::mirror_error& error) {
   using wire::mirror_step;
-  const bool fails = is_overdue(row) || takeover_is_hopeless(trouble.cause);
+  const bool fails = is_overdue(row) || is_fatal(error.cause);
   if (fails) {
     auto failed = row;
-    failed.trouble = trouble;
+    failed.error = error;
     if (!row.fenced)
       failed.state = row.earlier;
     go_to(std::move(failed), row.fenced ? mirror_step::undoing : mirror_step::none);
   } else if (row.step == mirror_step::stopping &&
-             trouble.cause != wire::mirror_cause::local_failure) {
+             error.cause != wire::mirror_cause::local_failure) {
     go_to(row, mirror_step::draining); // The logs may have to take further batches.
   }
 }
@@ -454,7 +452,7 @@ void takeover_round::copy_all_shapes(std::vector<takeover_topic>& topics) {
       names.push_back(topic.row.name);
   if (names.empty())
     return;
-  shapes_copied_ = copy_shapes(link_, names, source_, site_);
+  shapes_copied_ = copy_shapes(link_, names, source_, target_);
   for (auto& topic : topics)
     if (shapes_copied_ && topic.row.step == wire::mirror_step::draining)
       topic.memory->has_shape = true;
@@ -466,7 +464,7 @@ void takeover_round::undo(const std::vector<takeover_topic>& topics) {
   for (const auto& topic : topics)
     if (topic.row.step == wire::mirror_step::undoing && topic.row.fenced)
       fenced.push_back(topic.row.name);
-  const auto lifted = fenced.empty() ? mirror_result<>{} : fences_.lift(fenced);
+  const auto lifted = fenced.empty() ? call_result<>{} : fences_.lift(fenced);
   for (const auto& topic : topics) {
     if (topic.row.step != wire::mirror_step::undoing)
       continue;
@@ -483,13 +481,13 @@ void takeover_round::undo(const std::vector<takeover_topic>& topics) {
   }
 }
 
-void takeover_round::finish(mirror_source* source) {
+void takeover_round::finish(source_cluster* source) {
   std::vector<std::string> with_groups;
   for (const auto& row : owned_)
     if (row.order.failover || row.order.with_groups)
       with_groups.push_back(row.name);
   const auto released =
-      with_groups.empty() ? mirror_result<>{} : release_groups(link_, with_groups, source, site_);
+      with_groups.empty() ? call_result<>{} : release_groups(link_, with_groups, source, target_);
   for (auto& row : owned_)
     if (released || !(row.order.failover || row.order.with_groups))
       go_to(std::move(row), wire::mirror_step::none);
@@ -498,8 +496,8 @@ void takeover_round::finish(mirror_source* source) {
   if (changed_.empty())
     return;
   const auto count = changed_.size();
-  const auto answer = site_.update({.link = link_, .rows = std::move(changed_)});
-  has_advanced_ = answer && answer->refused.size() < count;
+  const auto response = target_.update({.link = link_, .rows = std::move(changed_)});
+  has_advanced_ = response && response->refused.size() < count;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,5 +1,5 @@
 // One round takes each topic of a cut-over or a fail-over as far as it can without waiting. The
-// round lives for one step of takeover_course, on its thread.
+// round lives for one step of takeover_task, on its thread.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "cluster/mirror/mirror_site.hpp"
 #include "cluster/mirror/takeover_fence.hpp"
 #include "cluster/mirror/takeover_source.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
-/// The course remembers these facts between the rounds of one order. A successor finds them again.
+/// The task remembers these facts between the rounds of one order. A successor finds them again.
 struct takeover_memory {
   std::int64_t ordered_ms = 0;
   std::vector<std::int64_t> ends{}; ///< The source has had these ends since `ends_ns`.
@@ -30,18 +30,18 @@ struct takeover_topic {
   takeover_memory* memory = nullptr;
 
   // A round fills the remaining members for all topics together, as far as the step needs them.
-  mirror_result<const source_topic*> there{};
-  mirror_result<wire::mirror_topic> sealed{}; ///< The row has its forks, and the state `own`.
-  mirror_result<std::vector<std::int64_t>> ends{};
-  std::vector<result<site_extent>> extents{};
-  mirror_results<std::int64_t> partings{};
+  call_result<const source_topic*> there{};
+  call_result<wire::mirror_topic> sealed{}; ///< The row has its forks, and the state `own`.
+  call_result<std::vector<std::int64_t>> ends{};
+  std::vector<result<target_extent>> extents{};
+  call_results<std::int64_t> partings{};
 };
 
 class takeover_round {
  public:
-  takeover_round(const std::string& link, mirror_source& source, mirror_site& site,
+  takeover_round(const std::string& link, source_cluster& source, target_cluster& target,
                  const mirror_tables& tables)
-      : link_(link), source_(source), site_(site), tables_(tables), fences_(source) {}
+      : link_(link), source_(source), target_(target), tables_(tables), fences_(source) {}
 
   /// Seals the logs, and stores the forks. Makes no call to the source.
   void fail_over(std::vector<takeover_topic>& topics);
@@ -54,30 +54,30 @@ class takeover_round {
 
  private:
   void look(std::vector<takeover_topic>& topics);
-  [[nodiscard]] mirror_result<> quiet(takeover_topic& topic, const source_topic& there);
-  [[nodiscard]] mirror_result<> fence(takeover_topic& topic, const source_topic& there);
-  [[nodiscard]] mirror_result<> drain(takeover_topic& topic, const source_topic& there);
-  [[nodiscard]] mirror_result<> stop(takeover_topic& topic, const source_topic& there);
-  [[nodiscard]] mirror_result<> abort_named(const wire::mirror_topic& row);
+  [[nodiscard]] call_result<> quiet(takeover_topic& topic, const source_topic& there);
+  [[nodiscard]] call_result<> fence(takeover_topic& topic, const source_topic& there);
+  [[nodiscard]] call_result<> drain(takeover_topic& topic, const source_topic& there);
+  [[nodiscard]] call_result<> stop(takeover_topic& topic, const source_topic& there);
+  [[nodiscard]] call_result<> abort_named(const wire::mirror_topic& row);
   void import_for_drained();
   void read_extents(const std::vector<takeover_topic*>& topics);
   void seal(const std::vector<takeover_topic*>& topics);
-  [[nodiscard]] const mirror_result<std::vector<source_transaction>>& transactions();
+  [[nodiscard]] const call_result<std::vector<source_transaction>>& transactions();
   [[nodiscard]] const std::vector<log_id>* logs_of(const wire::mirror_topic& row) const;
   [[nodiscard]] bool is_overdue(const wire::mirror_topic& row) const noexcept;
   void go_to(wire::mirror_topic row, wire::mirror_step step);
-  void wait_or_fail(const wire::mirror_topic& row, const wire::mirror_trouble& trouble);
+  void wait_or_fail(const wire::mirror_topic& row, const wire::mirror_error& error);
   void copy_all_shapes(std::vector<takeover_topic>& topics);
   void undo(const std::vector<takeover_topic>& topics);
-  void finish(mirror_source* source);
+  void finish(source_cluster* source);
 
   const std::string& link_;
-  mirror_source& source_;
-  mirror_site& site_;
+  source_cluster& source_;
+  target_cluster& target_;
   const mirror_tables& tables_;
   takeover_fences fences_;
-  std::optional<mirror_result<std::vector<source_transaction>>> transactions_;
-  mirror_result<> shapes_copied_;
+  std::optional<call_result<std::vector<source_transaction>>> transactions_;
+  call_result<> shapes_copied_;
   std::vector<wire::mirror_topic> changed_; ///< The round stores these rows at its end.
   std::vector<wire::mirror_topic> drained_;
   std::vector<wire::mirror_topic> owned_;
@@ -87,4 +87,4 @@ class takeover_round {
   bool has_advanced_ = false;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -5,16 +5,16 @@
 
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
-tl::unexpected<wire::mirror_trouble> takeover_refusal(wire::mirror_cause cause,
-                                                      const std::string& detail) {
-  return tl::unexpected{wire::mirror_trouble{cause, wire::mirror_text(detail)}};
+tl::unexpected<wire::mirror_error> takeover_refusal(wire::mirror_cause cause,
+                                                    const std::string& detail) {
+  return tl::unexpected{wire::mirror_error{cause, wire::mirror_text(detail)}};
 }
 
-std::vector<source_partition> takeover_partitions_of(const source_topic& topic) {
+std::vector<source_partition> partitions_of(const source_topic& topic) {
   std::vector<source_partition> all;
   all.reserve(topic.partitions.size());
   for (std::uint32_t at = 0; at < topic.partitions.size(); ++at)
@@ -22,24 +22,23 @@ std::vector<source_partition> takeover_partitions_of(const source_topic& topic) 
   return all;
 }
 
-// Divides the answers for all partitions by their topics. A topic gets its first failure.
-offsets_by_topic takeover_by_topic(source_topics topics,
-                                   const mirror_results<std::int64_t>& answers) {
+// Divides the responses for all partitions by their topics. A topic gets its first failure.
+offsets_by_topic by_topic(source_topics topics, const call_results<std::int64_t>& responses) {
   offsets_by_topic all(topics.size());
   std::size_t next = 0;
   for (std::size_t at = 0; at < topics.size(); ++at)
     for (const auto end = next + topics[at]->partitions.size(); next < end; ++next) {
-      if (all[at] && answers[next])
-        all[at]->push_back(*answers[next]);
+      if (all[at] && responses[next])
+        all[at]->push_back(*responses[next]);
       else if (all[at])
-        all[at] = tl::unexpected{answers[next].error()};
+        all[at] = tl::unexpected{responses[next].error()};
     }
   return all;
 }
 
-mirror_result<> takeover_is_settled(const std::string& topic, const std::vector<std::int64_t>& ends,
-                                    const std::vector<std::int64_t>& watermarks,
-                                    const std::vector<std::int64_t>& stable) {
+call_result<> is_settled(const std::string& topic, const std::vector<std::int64_t>& ends,
+                         const std::vector<std::int64_t>& watermarks,
+                         const std::vector<std::int64_t>& stable) {
   for (std::size_t at = 0; at < ends.size(); ++at) {
     if (watermarks[at] != ends[at])
       return takeover_refusal(wire::mirror_cause::timed_out,
@@ -52,8 +51,8 @@ mirror_result<> takeover_is_settled(const std::string& topic, const std::vector<
   return {};
 }
 
-// The list leaves room in a trouble for the sentence around it.
-std::string takeover_list(const std::vector<std::string>& names) {
+// The list leaves room in an error for the sentence around it.
+std::string name_list(const std::vector<std::string>& names) {
   constexpr std::size_t bytes_max = 600;
   std::string list;
   std::size_t shown = 0;
@@ -66,16 +65,16 @@ std::string takeover_list(const std::vector<std::string>& names) {
 
 } // namespace
 
-mirror_result<const source_topic*> find_source_topic(const mirror_result<source_catalog>& catalog,
-                                                     const wire::mirror_topic& row) {
+call_result<const source_topic*> find_source_topic(const call_result<source_catalog>& catalog,
+                                                   const wire::mirror_topic& row) {
   using wire::mirror_cause;
   if (!catalog)
     return tl::unexpected{catalog.error()};
   const auto topic = std::ranges::find(catalog->topics, row.name, &source_topic::name);
   if (topic == catalog->topics.end())
     return takeover_refusal(mirror_cause::not_listed, "the source does not list the topic");
-  if (topic->trouble.is_set())
-    return tl::unexpected{topic->trouble};
+  if (topic->error.is_set())
+    return tl::unexpected{topic->error};
   if (!row.uuid.empty() && !topic->uuid.empty() && topic->uuid != row.uuid)
     return takeover_refusal(mirror_cause::recreated,
                             "the source's topic has the new id " + topic->uuid);
@@ -86,18 +85,18 @@ mirror_result<const source_topic*> find_source_topic(const mirror_result<source_
   return &*topic;
 }
 
-offsets_by_topic source_offsets_of(mirror_source& source, source_topics topics,
+offsets_by_topic source_offsets_of(source_cluster& source, source_topics topics,
                                    source_position which) {
   if (topics.empty())
     return {};
   std::vector<source_partition> partitions;
   for (const auto* topic : topics)
-    for (auto& each : takeover_partitions_of(*topic))
+    for (auto& each : partitions_of(*topic))
       partitions.push_back(std::move(each));
-  return takeover_by_topic(topics, source.offsets(partitions, which, 0));
+  return by_topic(topics, source.offsets(partitions, which, 0));
 }
 
-offsets_by_topic source_ends_of(mirror_source& source, source_topics topics) {
+offsets_by_topic source_ends_of(source_cluster& source, source_topics topics) {
   if (std::ranges::all_of(topics, [](const auto* each) { return lacks_epochs(*each); }) ||
       runtime::planted(runtime::plant::mirror_watermark_as_end))
     return source_offsets_of(source, topics, source_position::watermark);
@@ -105,7 +104,7 @@ offsets_by_topic source_ends_of(mirror_source& source, source_topics topics) {
   for (const auto* topic : topics)
     for (std::uint32_t at = 0; at < topic->partitions.size(); ++at)
       epochs.push_back({{topic->name, at}, topic->partitions[at].epoch});
-  mirror_results<std::int64_t> ends;
+  call_results<std::int64_t> ends;
   for (const auto& each : source.epoch_ends(epochs)) {
     if (!each)
       ends.emplace_back(tl::unexpected{each.error()});
@@ -116,10 +115,10 @@ offsets_by_topic source_ends_of(mirror_source& source, source_topics topics) {
                                          "the source does not tell the end of partition " +
                                              std::to_string(epochs[ends.size()].at.partition)));
   }
-  return takeover_by_topic(topics, ends);
+  return by_topic(topics, ends);
 }
 
-offsets_by_topic settled_ends_of(mirror_source& source, source_topics topics) {
+offsets_by_topic settled_ends_of(source_cluster& source, source_topics topics) {
   auto ends = source_ends_of(source, topics);
   if (std::ranges::none_of(ends, [](const auto& each) { return each.has_value(); }))
     return ends;
@@ -131,25 +130,24 @@ offsets_by_topic settled_ends_of(mirror_source& source, source_topics topics) {
     if (!watermarks[at] || !stable[at])
       ends[at] = watermarks[at] ? stable[at] : watermarks[at];
     else if (const auto settled =
-                 takeover_is_settled(topics[at]->name, *ends[at], *watermarks[at], *stable[at]);
+                 is_settled(topics[at]->name, *ends[at], *watermarks[at], *stable[at]);
              !settled)
       ends[at] = tl::unexpected{settled.error()};
   }
   return ends;
 }
 
-source_sequences source_sequences_of(mirror_source& source, const source_topic& topic) {
+source_sequences source_sequences_of(source_cluster& source, const source_topic& topic) {
   source_sequences sequences;
-  const auto answers = source.producers(takeover_partitions_of(topic));
-  for (std::uint32_t at = 0; at < answers.size(); ++at)
-    if (answers[at])
-      for (const auto& each : *answers[at])
+  const auto responses = source.producers(partitions_of(topic));
+  for (std::uint32_t at = 0; at < responses.size(); ++at)
+    if (responses[at])
+      for (const auto& each : *responses[at])
         sequences[{each.producer, at}] = each.last_sequence;
   return sequences;
 }
 
-wire::mirror_trouble still_written_by(const source_sequences& before,
-                                      const source_sequences& after) {
+wire::mirror_error still_written_by(const source_sequences& before, const source_sequences& after) {
   std::set<std::int64_t> producers;
   for (const auto& [key, sequence] : after)
     if (const auto known = before.find(key); known == before.end() || known->second != sequence)
@@ -161,17 +159,17 @@ wire::mirror_trouble still_written_by(const source_sequences& before,
   return {wire::mirror_cause::still_written,
           "the topic is still written at the source, by " +
               (names.empty() ? "producers whose ids the source does not tell"
-                             : "the producer ids " + takeover_list(names))};
+                             : "the producer ids " + name_list(names))};
 }
 
-wire::mirror_trouble open_in(const std::vector<source_transaction>& transactions,
-                             const std::string& topic) {
+wire::mirror_error open_in(const std::vector<source_transaction>& transactions,
+                           const std::string& topic) {
   std::vector<std::string> ids;
   for (const auto& each : transactions)
     if (each.state == "Ongoing" && std::ranges::find(each.topics, topic) != each.topics.end())
       ids.push_back(each.id);
   return {wire::mirror_cause::open_transactions,
-          "transactions are open at the source" + (ids.empty() ? "" : ": " + takeover_list(ids)) +
+          "transactions are open at the source" + (ids.empty() ? "" : ": " + name_list(ids)) +
               ". Their producers can still commit them. Stop a Flink job with a savepoint first, "
               "because an abort loses the records of its last checkpoint"};
 }
@@ -195,4 +193,4 @@ bool lacks_epochs(const source_topic& topic) noexcept {
                              [](const source_leader& each) { return each.epoch < 0; });
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

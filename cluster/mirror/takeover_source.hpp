@@ -1,4 +1,4 @@
-// A take-over asks the source these questions. The source needs a catalog of the topics
+// A take-over asks the source these requests. The source needs a catalog of the topics
 // first, and the calls block as its own do.
 #pragma once
 
@@ -9,47 +9,47 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
 #include "wire/mirror_calls.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// Returns the row's topic. Errors: not_listed, recreated, unreachable (a partition without a
-/// leader), and the trouble of the catalog or the topic.
-[[nodiscard]] mirror_result<const source_topic*>
-find_source_topic(const mirror_result<source_catalog>& catalog, const wire::mirror_topic& row);
+/// leader), and the error of the catalog or the topic.
+[[nodiscard]] call_result<const source_topic*>
+find_source_topic(const call_result<source_catalog>& catalog, const wire::mirror_topic& row);
 
 /// The next three functions ask about all topics together. Each function returns one result for
 /// each topic, with the offsets of its partitions.
 using source_topics = std::span<const source_topic* const>;
-using offsets_by_topic = mirror_results<std::vector<std::int64_t>>;
+using offsets_by_topic = call_results<std::vector<std::int64_t>>;
 
-[[nodiscard]] offsets_by_topic source_offsets_of(mirror_source& source, source_topics topics,
+[[nodiscard]] offsets_by_topic source_offsets_of(source_cluster& source, source_topics topics,
                                                  source_position which);
 /// Returns the ends of the leaders' logs, which may lie beyond their high watermarks.
-[[nodiscard]] offsets_by_topic source_ends_of(mirror_source& source, source_topics topics);
+[[nodiscard]] offsets_by_topic source_ends_of(source_cluster& source, source_topics topics);
 /// Returns the ends if all records are replicated and no transaction is open. Errors:
 /// open_transactions, timed_out (a watermark lags).
-[[nodiscard]] offsets_by_topic settled_ends_of(mirror_source& source, source_topics topics);
+[[nodiscard]] offsets_by_topic settled_ends_of(source_cluster& source, source_topics topics);
 
 /// The key is a producer id and a partition, and the value the last sequence.
 using source_sequences = std::map<std::pair<std::int64_t, std::uint32_t>, std::int32_t>;
 /// Leaves out the partitions that do not answer.
-[[nodiscard]] source_sequences source_sequences_of(mirror_source& source,
+[[nodiscard]] source_sequences source_sequences_of(source_cluster& source,
                                                    const source_topic& topic);
-/// Returns the trouble `still_written`, which names the producers whose sequences differ.
-[[nodiscard]] wire::mirror_trouble still_written_by(const source_sequences& before,
-                                                    const source_sequences& after);
+/// Returns the error `still_written`, which names the producers whose sequences differ.
+[[nodiscard]] wire::mirror_error still_written_by(const source_sequences& before,
+                                                  const source_sequences& after);
 
-/// Returns the trouble `open_transactions`, which names the open transactional ids of the topic.
-[[nodiscard]] wire::mirror_trouble open_in(const std::vector<source_transaction>& transactions,
-                                           const std::string& topic);
+/// Returns the error `open_transactions`, which names the open transactional ids of the topic.
+[[nodiscard]] wire::mirror_error open_in(const std::vector<source_transaction>& transactions,
+                                         const std::string& topic);
 [[nodiscard]] std::vector<wire::imported_transaction>
 imports_of(const std::vector<source_transaction>& transactions);
 
 /// A LANCE behind one address tells no leader epochs, since each connection may reach another node.
-/// The ends of such a topic are its high watermarks, and no answer shows that all nodes have a
+/// The ends of such a topic are its high watermarks, and no response shows that all nodes have a
 /// fence.
 [[nodiscard]] bool lacks_epochs(const source_topic& topic) noexcept;
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

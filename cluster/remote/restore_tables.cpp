@@ -126,7 +126,7 @@ result<> restored_meta::take(const std::vector<std::byte>& entry, node_id self) 
     done = apply_decoded(rights_, decode_security(entry));
     break;
   case entry_family::mirrors:
-    done = apply_decoded(mirrors_, decode_mirror_entry(entry));
+    done = apply_decoded(mirrors_, mirror::decode_mirror_entry(entry));
     break;
   case entry_family::bucket:
     done = apply_decoded(bucket_, decode_bucket_entry(entry), topics_, places_);
@@ -233,7 +233,7 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
     row.cursor = {0, moves ? partition->restored.found.end.offset : row.cursor.offset, 0};
     entries_.push_back(encode(tee_entry{tee_kept{std::move(row)}}));
   }
-  for (const auto& each : plan_reading_only(mirrors_))
+  for (const auto& each : mirror::plan_reading_only(mirrors_))
     entries_.push_back(encode(each));
   for (const auto& [at, partition] : partitions) {
     const auto log = partition.wanted.log;

@@ -55,7 +55,7 @@ class restored_meta {
   std::vector<offset_committed> offsets_;
   security rights_;
   tees tees_;
-  mirrors mirrors_;
+  mirror::mirrors mirrors_;
   bucket_table bucket_;
   std::uint32_t group_logs_ = 0;
 };

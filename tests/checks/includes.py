@@ -51,8 +51,8 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
 ROOMS = {
     "storage": ["disk", "format", "segments", "compaction", "remote", "wal", "node", "integrity",
                 "recovery", "log"],
-    "cluster": ["raft", "entries", "replica", "metadata", "mirror", "groups", "transactions",
-                "security", "remote", "health"],
+    "cluster": ["raft", "entries", "replica", "metadata", "security", "mirror", "groups",
+                "transactions", "remote", "health"],
     "client": ["records", "net", "kafka", "admin", "producer", "consumer", "health", "schemas"],
     "client/cli": ["input", "output", "servers", "balance", "commands", "backup", "apply"],
     "actors": ["messages", "auth", "clients", "net", "kafka", "ops", "peers", "compaction", "remote",

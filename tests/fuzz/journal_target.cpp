@@ -26,7 +26,7 @@ struct tables {
   cluster::topology places;
   cluster::security callers;
   cluster::tees tees;
-  cluster::mirrors mirrors;
+  cluster::mirror::mirrors mirrors;
   cluster::remote::bucket_table bucket;
   cluster::consumer_offsets offsets{8, 8}; // few, so that the bound is met
 };
@@ -52,7 +52,7 @@ bool apply(tables& to, byte_view entry, bool thorough) {
   const auto caller_entry = cluster::decode_security(entry);
   const auto offset_entry = cluster::decode_offset(entry);
   const auto tee_entry = cluster::decode_tee_entry(entry);
-  const auto mirror_entry = cluster::decode_mirror_entry(entry);
+  const auto mirror_entry = cluster::mirror::decode_mirror_entry(entry);
   const auto only_of = [&](entry_family family, bool decoded) {
     LANCE_CHECK(!decoded || (kind && cluster::family_of(*kind) == family), entry.size());
   };

@@ -47,7 +47,7 @@ void one_input(byte_view input) {
   const auto rest = choose.rest();
   std::vector<std::byte> answer{rest.begin(), rest.end()};
   repair_batch_checksums(answer);
-  const auto framed = cluster::frame_batches(answer, end);
+  const auto framed = cluster::mirror::frame_batches(answer, end);
   for (const auto& frame : framed.frames) {
     const auto payload = frame.payload();
     LANCE_CHECK(frame.from == end && frame.count > 0, frame.from, end);

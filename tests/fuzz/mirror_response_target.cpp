@@ -19,7 +19,7 @@ void one_input(byte_view input) {
   asked.version = static_cast<std::int16_t>(4 + (choice & 0x7fU) % 10);
   asked.response = {std::make_unique<std::byte[]>(bytes.size()), bytes.size(), choice >= 0x80};
   std::ranges::copy(bytes, asked.response.bytes.get());
-  const auto response = actors::from_kafka::decode_fetch(asked, 10'000);
+  const auto response = actors::mirror::from_kafka::decode_fetch(asked, 10'000);
   if (!response) {
     LANCE_CHECK(response.error().cause == wire::mirror_cause::bad_answer, input.size());
     return;

@@ -49,7 +49,7 @@ struct missing_options {
 watch_mirrors(context& shared, admin& server, const wire::describe_mirrors_request& asked,
               std::chrono::nanoseconds limit,
               const std::function<bool(const wire::mirror_list&)>& ended);
-/// Prints the topic's state, trouble and remedy on stderr.
+/// Prints the topic's state, error and remedy on stderr.
 void complain_of_mirror(const context& shared, const wire::mirror_topic_status& topic);
 [[nodiscard]] exit_code show_mirror_status(context& shared, const mirror_options& options);
 

@@ -22,7 +22,7 @@ bool complain_of_uncopied(const context& shared, const wire::mirror_list& list,
   bool any = false;
   for (const auto& status : list.links)
     for (const auto& note : status.facts.notes) {
-      if (!note.trouble.is_set() || !note.subject.starts_with(of_topic))
+      if (!note.error.is_set() || !note.subject.starts_with(of_topic))
         continue;
       const auto name = note.subject.substr(of_topic.size());
       const auto is_its_row = [&](const wire::mirror_topic_status& each) {
@@ -128,10 +128,10 @@ void complain_of_mirror(const context& shared, const wire::mirror_topic_status& 
   const auto state = "topic '" + topic.row.name + "' is " + show_mirror_state(topic.row);
   // The row says why an operation has failed, or why the topic is stopped.
   const auto& row = topic.row;
-  const auto& why = row.trouble.is_set() ? row.trouble : topic.trouble;
+  const auto& why = row.error.is_set() ? row.error : topic.error;
   if (!why.is_set())
     return shared.complain(printable_in_line(state));
-  shared.complain(printable_in_line(state + ": " + mirror_trouble_text(why)));
+  shared.complain(printable_in_line(state + ": " + mirror_error_text(why)));
   shared.complain(printable_in_line("  " + wire::mirror_remedy(why.cause, row.link, row.name)));
 }
 

@@ -80,9 +80,9 @@ std::string mirror_link_lines(const wire::mirror_link_status& status) {
   if (!status.refused_names.empty())
     lines.add("refused",
               "clients tried to create the topics " + mirror_names(status.refused_names));
-  if (facts.trouble.is_set()) {
-    lines.add("trouble", mirror_trouble_text(facts.trouble));
-    lines.add("remedy", wire::mirror_remedy(facts.trouble.cause, link.name, {}));
+  if (facts.error.is_set()) {
+    lines.add("trouble", mirror_error_text(facts.error));
+    lines.add("remedy", wire::mirror_remedy(facts.error.cause, link.name, {}));
   }
   for (const auto& each : facts.notes)
     lines.add("note", mirror_note_line(each, link.name));
@@ -95,15 +95,15 @@ std::string mirror_remarks(const wire::mirror_topic_status& topic) {
   const auto say = [&](const std::string& remark) {
     text += printable_in_line(row.name + ": " + remark) + "\n";
   };
-  const auto explain = [&](const char* label, const wire::mirror_trouble& trouble) {
-    say(label + mirror_trouble_text(trouble));
-    text += "  " + printable_in_line(wire::mirror_remedy(trouble.cause, row.link, row.name)) + "\n";
+  const auto explain = [&](const char* label, const wire::mirror_error& error) {
+    say(label + mirror_error_text(error));
+    text += "  " + printable_in_line(wire::mirror_remedy(error.cause, row.link, row.name)) + "\n";
   };
-  const bool has_failed = row.trouble.is_set() && (row.is_fetched() || row.is_forked());
-  if (topic.trouble.is_set() && (!has_failed || topic.trouble != row.trouble))
-    explain("", topic.trouble);
+  const bool has_failed = row.error.is_set() && (row.is_fetched() || row.is_forked());
+  if (topic.error.is_set() && (!has_failed || topic.error != row.error))
+    explain("", topic.error);
   if (has_failed)
-    explain("the last operation failed with ", row.trouble);
+    explain("the last operation failed with ", row.error);
   for (const auto& gap : row.gaps)
     say("the source deleted offsets " + std::to_string(gap.from) + " to " +
         std::to_string(gap.to - 1) + " of partition " + std::to_string(gap.partition) +
@@ -138,7 +138,7 @@ std::string mirror_topic_lines(const mirror_rows& rows, std::int64_t now_ms) {
       partitions.push_back({row.name + "/" + std::to_string(part.partition),
                             mirror_offset(part.end), mirror_offset(part.source_end),
                             show_mirror_time(part.complete_ms),
-                            part.trouble.is_set() ? mirror_trouble_text(part.trouble) : "-"});
+                            part.error.is_set() ? mirror_error_text(part.error) : "-"});
   }
   std::string text;
   for (const auto& block :
@@ -173,12 +173,12 @@ std::string mirror_link_table(const wire::mirror_list& list) {
   for (const auto& each : list.links) {
     std::map<std::string, std::size_t> states;
     std::optional<std::uint64_t> oldest;
-    auto cause = each.facts.trouble.cause;
+    auto cause = each.facts.error.cause;
     for (const auto* topic : mirror_rows_of(list, each.link.name)) {
       ++states[topic->row.deleted ? "deleted" : std::string{wire::to_text(topic->row.state)}];
       oldest = std::max(oldest, mirror_age_ms(*topic, list.now_ms));
       if (cause == wire::mirror_cause::none)
-        cause = topic->trouble.cause;
+        cause = topic->error.cause;
     }
     std::string counts;
     for (const auto& [state, count] : states)
@@ -212,8 +212,8 @@ std::string mirror_topic_line(const wire::mirror_topic_status& topic, std::int64
   auto text = "mirror of link '" + topic.row.link + "': " + show_mirror_state(topic.row);
   if (mirror_age_ms(topic, now_ms))
     text += ", complete up to " + show_mirror_time(topic.complete_ms);
-  if (topic.trouble.is_set())
-    text += "; " + mirror_trouble_text(topic.trouble);
+  if (topic.error.is_set())
+    text += "; " + mirror_error_text(topic.error);
   return printable_in_line(text) + "\n";
 }
 
@@ -255,13 +255,13 @@ std::string mirror_failover_loss(const wire::mirror_topic_status& topic) {
 
 std::string mirror_note_line(const wire::mirror_note& note, const std::string& link) {
   constexpr std::string_view of_topic = "topic ";
-  auto text = (note.subject.empty() ? "" : note.subject + ": ") + mirror_trouble_text(note.trouble);
+  auto text = (note.subject.empty() ? "" : note.subject + ": ") + mirror_error_text(note.error);
   const auto topic = note.subject.starts_with(of_topic) ? note.subject.substr(of_topic.size()) : "";
-  if (note.trouble.is_set()) {
+  if (note.error.is_set()) {
     if (text.ends_with('.'))
       text.pop_back();
-    text += "; " + wire::mirror_remedy(note.trouble.cause, link,
-                                       wire::valid_topic_name(topic) ? topic : "");
+    text += "; " +
+            wire::mirror_remedy(note.error.cause, link, wire::valid_topic_name(topic) ? topic : "");
   }
   return printable_in_line(text);
 }
@@ -284,7 +284,7 @@ std::string mirror_survey_text(const wire::mirror_survey& survey, const std::str
 std::string mirror_list_json(const wire::mirror_list& list) {
   auto object = wire::json_writer::value_of(list);
   for (std::size_t at = 0; at < list.topics.size(); ++at)
-    if (list.topics[at].trouble.is_set())
+    if (list.topics[at].error.is_set())
       object["topics"][at]["remedy"] = mirror_topic_remedy(list.topics[at]);
   return json_text(object) + "\n";
 }

@@ -16,7 +16,7 @@ namespace lance::client::cli {
 
 /// Returns a table with one line for each link.
 [[nodiscard]] std::string mirror_link_table(const wire::mirror_list& list);
-/// Returns each link with its topics, their troubles, and the partitions that the list has.
+/// Returns each link with its topics, their errors, and the partitions that the list has.
 [[nodiscard]] std::string mirror_status_text(const wire::mirror_list& list);
 /// Returns the line that `lnc topic describe` adds for a mirrored topic.
 [[nodiscard]] std::string mirror_topic_line(const wire::mirror_topic_status& topic,
@@ -31,7 +31,7 @@ namespace lance::client::cli {
 [[nodiscard]] std::string mirror_survey_text(const wire::mirror_survey& survey,
                                              const std::string& link);
 
-/// Returns the list as one line of JSON, in which each topic with a trouble has `remedy`.
+/// Returns the list as one line of JSON, in which each topic with an error has `remedy`.
 [[nodiscard]] std::string mirror_list_json(const wire::mirror_list& list);
 
 } // namespace lance::client::cli

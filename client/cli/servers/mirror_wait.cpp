@@ -6,8 +6,8 @@ namespace lance::client::cli {
 
 namespace {
 
-std::string with_mirror_trouble(const std::string& what, const wire::mirror_trouble& trouble) {
-  return trouble.is_set() ? what + " (" + mirror_trouble_text(trouble) + ")" : what;
+std::string with_mirror_error(const std::string& what, const wire::mirror_error& error) {
+  return error.is_set() ? what + " (" + mirror_error_text(error) + ")" : what;
 }
 
 } // namespace
@@ -37,24 +37,23 @@ std::string mirror_catch_up::pending(const wire::mirror_list& list) {
   for (const auto& each : list.links) {
     const auto& link = each.link;
     if (each.facts.topics_ms < began_ms_)
-      return with_mirror_trouble("the topics and settings of link '" + link.name + "'",
-                                 each.facts.trouble);
+      return with_mirror_error("the topics and settings of link '" + link.name + "'",
+                               each.facts.error);
     if ((link.acls || link.users) && each.facts.access_ms < began_ms_ &&
         !has_moved_all(list, link.name))
-      return with_mirror_trouble("the ACLs and users of link '" + link.name + "'",
-                                 each.facts.trouble);
+      return with_mirror_error("the ACLs and users of link '" + link.name + "'", each.facts.error);
   }
   for (const auto& each : list.topics) {
     const auto& row = each.row;
     const bool recopies = row.step >= wire::mirror_step::saving;
     if (selects(row) && (recopies || (row.is_fetched() && each.complete_ms < began_ms_)))
-      return with_mirror_trouble("the records of topic '" + row.name + "'", each.trouble);
+      return with_mirror_error("the records of topic '" + row.name + "'", each.error);
   }
   if (!records_ms_)
     records_ms_ = list.now_ms;
   for (const auto& each : list.links)
     if (!each.link.groups.empty() && each.facts.groups_ms < *records_ms_)
-      return with_mirror_trouble("the groups of link '" + each.link.name + "'", each.facts.trouble);
+      return with_mirror_error("the groups of link '" + each.link.name + "'", each.facts.error);
   return {};
 }
 

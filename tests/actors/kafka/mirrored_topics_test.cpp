@@ -11,14 +11,14 @@ namespace {
 constexpr wire::kafka::uuid id_at_source{std::byte{1}, std::byte{2}, std::byte{3}};
 
 topic_directory mirrored_and_own() {
-  auto tables = std::make_shared<cluster::mirror_tables>();
-  REQUIRE(tables->table.apply(cluster::mirror_link_kept{{.name = "old", .revision = 1}}));
-  REQUIRE(
-      tables->table.apply(cluster::mirror_topic_kept{{.name = "a",
-                                                      .link = "old",
-                                                      .revision = 1,
-                                                      .uuid = wire::topic_uuid_text(id_at_source),
-                                                      .epoch_base = 1000}}));
+  auto tables = std::make_shared<cluster::mirror::mirror_tables>();
+  REQUIRE(tables->table.apply(cluster::mirror::mirror_link_kept{{.name = "old", .revision = 1}}));
+  REQUIRE(tables->table.apply(
+      cluster::mirror::mirror_topic_kept{{.name = "a",
+                                          .link = "old",
+                                          .revision = 1,
+                                          .uuid = wire::topic_uuid_text(id_at_source),
+                                          .epoch_base = 1000}}));
   tables->topics["a"] = {.id = topic_id{1}, .logs = {log_id{1}}};
   topic_directory topics;
   topics.put(topic_id{1}, {"a", {log_id{1}}});

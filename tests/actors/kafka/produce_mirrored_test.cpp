@@ -9,7 +9,8 @@ namespace lance::actors::kafka {
 namespace {
 
 struct holding_forwarder final : batch_forwarder {
-  bool forward(cluster::source_partition, std::vector<std::byte> batch, completion done) override {
+  bool forward(cluster::mirror::source_partition, std::vector<std::byte> batch,
+               completion done) override {
     if (!is_full)
       taken.emplace_back(std::move(batch), std::move(done));
     return !is_full;

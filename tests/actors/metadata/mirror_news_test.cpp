@@ -15,7 +15,7 @@ TEST_CASE("mirror news: a view is urgent for a new topic, and absent without mir
 
   const wire::mirror_topic row{
       .name = "orders", .link = "old", .revision = 1, .uuid = "AAAAAAAAAAAAAAAAAAAAAQ"};
-  CHECK_FALSE(is_urgent(cluster::encode(cluster::mirror_topic_kept{row})));
+  CHECK_FALSE(is_urgent(encode(cluster::mirror::mirror_topic_kept{row})));
   CHECK_FALSE(is_urgent(cluster::encode(tables.topics.plan_create({"other"}, 1).value())));
   CHECK(is_urgent(cluster::encode(tables.topics.plan_create({"orders"}, 1).value())));
   const auto id = tables.topics.find("orders")->id;
@@ -25,7 +25,7 @@ TEST_CASE("mirror news: a view is urgent for a new topic, and absent without mir
   CHECK((seen.view->topic_of(seen.view->uuid_of(id).value()) == id));
 
   CHECK(news.next_view(true).value().was_current);
-  CHECK_FALSE(is_urgent(cluster::encode(cluster::mirror_marks_changed{.link = "old"})));
+  CHECK_FALSE(is_urgent(encode(cluster::mirror::mirror_marks_changed{.link = "old"})));
   CHECK_FALSE(news.next_view(false).has_value());
 
   CHECK_FALSE(is_urgent(cluster::encode(tables.topics.plan_delete(id).value())));
@@ -38,11 +38,12 @@ TEST_CASE("mirror news: each of many new topics is in a view, and few views copy
   actors::journal_contents tables{cluster::metadata{}, cluster::consumer_offsets{}};
   actors::mirror_news news{tables};
   const auto apply = [&](const auto& entry) {
-    (void)news.applied(actors::apply_entry(tables, cluster::encode(entry)).value());
+    (void)news.applied(actors::apply_entry(tables, encode(entry)).value());
   };
   const auto name_of = [](std::size_t number) { return "t" + std::to_string(number); };
   for (std::size_t number = 0; number < count; ++number)
-    apply(cluster::mirror_topic_kept{{.name = name_of(number), .link = "old", .revision = 1}});
+    apply(cluster::mirror::mirror_topic_kept{
+        {.name = name_of(number), .link = "old", .revision = 1}});
   auto view = news.next_view(true).value().view;
   std::size_t copies = 0;
   for (std::size_t number = 0; number < count; ++number) {

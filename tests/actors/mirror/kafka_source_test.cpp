@@ -4,7 +4,7 @@
 
 #include "tests/client/kafka/scripted_broker.hpp"
 
-namespace lance::actors::kafka_source_test {
+namespace lance::actors::mirror::kafka_source_test {
 
 namespace api = wire::kafka;
 using wire::mirror_cause;
@@ -14,7 +14,7 @@ constexpr std::uint64_t patience_ns = 300 * s_in_ns;
 
 struct story {
   client::testing::scripted_broker broker;
-  std::unique_ptr<cluster::mirror_source> source;
+  std::unique_ptr<cluster::mirror::source_cluster> source;
 
   explicit story(std::vector<std::string> from = {"one:9092"}) {
     broker.metadata.topics = {
@@ -29,13 +29,14 @@ struct story {
     source = make_kafka_source({.name = "old", .from = std::move(from)},
                                {.dial = broker.dial(), .timeout = std::chrono::minutes{5}});
   }
-  cluster::source_fetched fetch(const cluster::source_fetch_limits& limits = {}) {
-    const std::vector<cluster::source_offset> from{{{"orders", 0}, 10}, {{"orders", 1}, 20}};
+  cluster::mirror::source_fetched fetch(const cluster::mirror::source_fetch_limits& limits = {}) {
+    const std::vector<cluster::mirror::source_offset> from{{{"orders", 0}, 10},
+                                                           {{"orders", 1}, 20}};
     source->start_fetch(1, from, limits);
     return source->finish_fetches(patience_ns).at(0);
   }
-  std::map<std::uint64_t, cluster::source_produced> produced(std::size_t count) {
-    std::map<std::uint64_t, cluster::source_produced> all;
+  std::map<std::uint64_t, cluster::mirror::source_produced> produced(std::size_t count) {
+    std::map<std::uint64_t, cluster::mirror::source_produced> all;
     while (all.size() < count)
       for (const auto& each : source->finish_produces(patience_ns))
         REQUIRE(all.emplace(each.cookie, each).second);
@@ -51,7 +52,7 @@ TEST_CASE("kafka_source: the catalog passes over a dead address, and isolates a 
   REQUIRE(catalog.topics.size() == 2);
   CHECK(catalog.topics[0].uuid == wire::topic_uuid_text(orders_id));
   CHECK(catalog.topics[0].partitions.at(0).epoch == 3);
-  CHECK(catalog.topics[1].trouble.cause == mirror_cause::bad_answer);
+  CHECK(catalog.topics[1].error.cause == mirror_cause::bad_answer);
 }
 
 TEST_CASE("kafka_source: an address that the dialer refuses is named before one that is down") {
@@ -88,7 +89,7 @@ TEST_CASE("kafka_source: a fetch names the id and the epochs, and takes only wha
   answer.responses[0].partitions[0].partition_index = 2;
   const auto second = the.fetch();
   CHECK_FALSE(second.reconnected);
-  CHECK(second.trouble.cause == mirror_cause::bad_answer);
+  CHECK(second.error.cause == mirror_cause::bad_answer);
 }
 
 TEST_CASE("kafka_source: a fetch beyond its bound ends with the front of the large partition") {
@@ -169,8 +170,9 @@ TEST_CASE("kafka_source: a time behind the last record gives the watermark") {
     }
     return answer;
   });
-  const std::vector<cluster::source_partition> asked{{"orders", 1}, {"orders", 0}, {"orders", 2}};
-  const auto found = the.source->offsets(asked, cluster::source_position::time, 1000);
+  const std::vector<cluster::mirror::source_partition> asked{
+      {"orders", 1}, {"orders", 0}, {"orders", 2}};
+  const auto found = the.source->offsets(asked, cluster::mirror::source_position::time, 1000);
   CHECK(found.at(0).value() == 9);
   CHECK(found.at(1).value() == 5);
   CHECK(found.at(2).error().cause == mirror_cause::not_listed);
@@ -234,4 +236,4 @@ TEST_CASE("kafka_source: a source without an authorizer has no fence") {
   CHECK(the.source->acls({}, -1).error().cause == mirror_cause::no_fence);
 }
 
-} // namespace lance::actors::kafka_source_test
+} // namespace lance::actors::mirror::kafka_source_test

@@ -4,7 +4,7 @@
 
 #include "runtime/types.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 TEST_CASE("mirror_metrics: the age grows without a fetch, and only the leader counts topics") {
   using Catch::Matchers::Contains;
@@ -21,4 +21,4 @@ TEST_CASE("mirror_metrics: the age grows without a fetch, and only the leader co
   CHECK_THAT(metrics.text(0), !Contains("link="));
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -6,12 +6,12 @@
 
 #include "tests/cluster/mirror/two_sides.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
-std::future<cluster::source_produced> forward_one_record(source_forwarder& forwarder) {
-  const auto outcome = std::make_shared<std::promise<cluster::source_produced>>();
+std::future<cluster::mirror::source_produced> forward_one_record(source_forwarder& forwarder) {
+  const auto outcome = std::make_shared<std::promise<cluster::mirror::source_produced>>();
   auto future = outcome->get_future();
   REQUIRE(forwarder.forward({"orders", 0}, cluster::two_sides::batch_with({"a"}),
                             [outcome](const auto& produced) { outcome->set_value(produced); }));
@@ -24,7 +24,7 @@ TEST_CASE("forwarder: batches get the source's offsets in their order") {
   source_forwarder forwarder{std::make_unique<cluster::two_sides::far_side>()};
   CHECK_FALSE(forwarder.forward({"orders", 0}, {}, {}));
   forwarder.set_topics({"orders"});
-  std::vector<std::future<cluster::source_produced>> outcomes(100);
+  std::vector<std::future<cluster::mirror::source_produced>> outcomes(100);
   for (auto& each : outcomes)
     each = forward_one_record(forwarder);
   std::int64_t offset = 0;
@@ -48,4 +48,4 @@ TEST_CASE("forwarder: a fence, an unknown outcome and an absent source make the 
   CHECK(forwarder.forwarded_bytes() == 0);
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-namespace lance::actors::user_copy_test {
+namespace lance::actors::mirror::user_copy_test {
 
 using kind = wire::mirror_mark_kind;
 using changes = std::vector<wire::access_change>;
@@ -59,4 +59,4 @@ TEST_CASE("exported users: a page reads back, and an earlier version's answer is
   CHECK_FALSE(wire::decode_export_query({}));
 }
 
-} // namespace lance::actors::user_copy_test
+} // namespace lance::actors::mirror::user_copy_test

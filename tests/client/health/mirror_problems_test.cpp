@@ -57,7 +57,7 @@ TEST_CASE("mirror problems: a stopped topic degrades the cluster, and a recopy d
   auto list = healthy_mirror();
   auto& topic = list.topics[0];
   topic.row.state = wire::mirror_state::stopped;
-  topic.trouble = topic.row.trouble = {wire::mirror_cause::truncated, "the log ends at 7"};
+  topic.error = topic.row.error = {wire::mirror_cause::truncated, "the log ends at 7"};
   REQUIRE(mirror_kinds(list) == "mirror_stopped ");
   const auto found = client::stopped_mirrors(list)[0];
   CHECK(found.degraded);
@@ -68,17 +68,17 @@ TEST_CASE("mirror problems: a stopped topic degrades the cluster, and a recopy d
 
 TEST_CASE("mirror problems: a failed cut-over is no trouble of the source") {
   auto list = healthy_mirror();
-  list.topics[0].trouble = {wire::mirror_cause::unreachable, "no route"};
+  list.topics[0].error = {wire::mirror_cause::unreachable, "no route"};
   CHECK(mirror_kinds(list) == "mirror_source ");
-  list.topics[0].row.trouble = list.topics[0].trouble;
+  list.topics[0].row.error = list.topics[0].error;
   CHECK(mirror_kinds(list).empty());
-  list.topics[0].trouble = {wire::mirror_cause::not_authorized, "no Read"};
+  list.topics[0].error = {wire::mirror_cause::not_authorized, "no Read"};
   CHECK(mirror_kinds(list) == "mirror_source ");
 }
 
 TEST_CASE("mirror problems: a lost source calls for a fail-over only while a topic is not own") {
   auto list = healthy_mirror();
-  list.links[0].facts.trouble = {wire::mirror_cause::unreachable, "no route"};
+  list.links[0].facts.error = {wire::mirror_cause::unreachable, "no route"};
   CHECK_THAT(client::mirror_problems(list).at(0).remedy, Catch::Contains("mirror failover old"));
   list.topics[0].row.state = wire::mirror_state::own;
   CHECK_THAT(client::mirror_problems(list).at(0).remedy, !Catch::Contains("failover"));

@@ -101,8 +101,8 @@ TEST_CASE("retention rule: a stricter rule or a smaller step waits for the grace
 
 TEST_CASE("retention rule: a mirror gets the meaning that the size has at its source") {
   const auto mirrored = [](const wire::topic_settings& source, bool is_lance) {
-    auto kept = judge_settings(source, 1).kept;
-    add_retention_rule(kept, source, is_lance);
+    auto kept = mirror::select_settings(source, 1).kept;
+    mirror::add_retention_rule(kept, source, is_lance);
     return std::string{wire::value_of(kept, wire::retention_rule_setting)};
   };
   CHECK(mirrored({{"retention.bytes", "5"}}, false) == "at-least");

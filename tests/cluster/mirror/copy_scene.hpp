@@ -1,4 +1,4 @@
-// The stories of fetches and take-overs have a source with one broker and a site with one node.
+// The stories of fetches and take-overs have a source with one broker and a target with one node.
 // Both sides have the topic `orders` with two partitions.
 #pragma once
 
@@ -8,15 +8,15 @@
 
 #include <catch2/catch.hpp>
 
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::cluster::copy_scene {
+namespace lance::cluster::mirror::copy_scene {
 
 using wire::mirror_cause;
 
-inline tl::unexpected<wire::mirror_trouble> refusal(mirror_cause cause) {
-  return tl::unexpected{wire::mirror_trouble{cause, "the scene refuses"}};
+inline tl::unexpected<wire::mirror_error> refusal(mirror_cause cause) {
+  return tl::unexpected{wire::mirror_error{cause, "the scene refuses"}};
 }
 
 struct source_log {
@@ -39,7 +39,7 @@ struct source_log {
   }
 };
 
-class source final : public mirror_source {
+class source final : public source_cluster {
  public:
   std::array<source_log, 2> logs{};
   std::vector<wire::acl> rules{{.resource = wire::acl_resource::topic,
@@ -52,21 +52,21 @@ class source final : public mirror_source {
   mirror_cause away_cause = mirror_cause::unreachable;
   std::size_t calls = 0;
 
-  mirror_result<source_catalog> catalog(std::span<const std::string>) override {
+  call_result<source_catalog> catalog(std::span<const std::string>) override {
     ++calls;
     if (is_away)
       return refusal(away_cause);
     return source_catalog{"old", {{"orders", "", {{1, logs[0].epoch}, {1, logs[1].epoch}}}}};
   }
-  mirror_results<wire::topic_settings> settings(std::span<const std::string> topics) override {
-    return mirror_results<wire::topic_settings>(topics.size());
+  call_results<wire::topic_settings> settings(std::span<const std::string> topics) override {
+    return call_results<wire::topic_settings>(topics.size());
   }
-  mirror_results<std::uint64_t> sizes(std::span<const std::string> topics) override {
-    return mirror_results<std::uint64_t>(topics.size());
+  call_results<std::uint64_t> sizes(std::span<const std::string> topics) override {
+    return call_results<std::uint64_t>(topics.size());
   }
-  mirror_results<std::int64_t> offsets(std::span<const source_partition> partitions,
-                                       source_position which, std::int64_t time_ms) override {
-    mirror_results<std::int64_t> all;
+  call_results<std::int64_t> offsets(std::span<const source_partition> partitions,
+                                     source_position which, std::int64_t time_ms) override {
+    call_results<std::int64_t> all;
     for (const auto& each : partitions) {
       const auto& log = logs.at(each.partition);
       auto offset = log.end - log.unreplicated;
@@ -80,8 +80,8 @@ class source final : public mirror_source {
     }
     return all;
   }
-  mirror_results<source_epoch_end> epoch_ends(std::span<const source_epoch> epochs) override {
-    mirror_results<source_epoch_end> all;
+  call_results<source_epoch_end> epoch_ends(std::span<const source_epoch> epochs) override {
+    call_results<source_epoch_end> all;
     for (const auto& each : epochs) {
       const auto& log = logs.at(each.at.partition);
       auto end = log.end;
@@ -120,10 +120,10 @@ class source final : public mirror_source {
         records.error = 74;
       fetched.partitions.push_back(std::move(records));
       if (log.garbles)
-        fetched.trouble = refusal(mirror_cause::bad_answer).value();
+        fetched.error = refusal(mirror_cause::bad_answer).value();
     }
     if (is_away)
-      fetched = {.broker = 1, .trouble = refusal(away_cause).value()};
+      fetched = {.broker = 1, .error = refusal(away_cause).value()};
     return {fetched};
   }
   void start_produce(std::uint64_t, const source_partition&, std::vector<std::byte>) override {
@@ -131,36 +131,36 @@ class source final : public mirror_source {
   }
   std::vector<source_produced> finish_produces(std::uint64_t) override { return {}; }
   void wake() noexcept override {}
-  mirror_result<std::vector<wire::acl>> acls(const wire::acl_filter&, std::int32_t) override {
+  call_result<std::vector<wire::acl>> acls(const wire::acl_filter&, std::int32_t) override {
     return rules;
   }
-  mirror_result<> create_acls(std::span<const wire::acl> added) override {
+  call_result<> create_acls(std::span<const wire::acl> added) override {
     rules.insert(rules.end(), added.begin(), added.end());
     return {};
   }
-  mirror_result<> delete_acls(std::span<const wire::acl> removed) override {
+  call_result<> delete_acls(std::span<const wire::acl> removed) override {
     for (const auto& each : removed)
       std::erase(rules, each);
     return {};
   }
-  mirror_results<std::vector<source_producer>>
+  call_results<std::vector<source_producer>>
   producers(std::span<const source_partition> partitions) override {
-    return mirror_results<std::vector<source_producer>>(
+    return call_results<std::vector<source_producer>>(
         partitions.size(), std::vector<source_producer>{{77, sequence}, {88, 0}});
   }
-  mirror_result<std::vector<source_transaction>> transactions() override { return ids; }
-  mirror_result<> abort_transaction(const std::string& id) override {
+  call_result<std::vector<source_transaction>> transactions() override { return ids; }
+  call_result<> abort_transaction(const std::string& id) override {
     std::ranges::find(ids, id, &source_transaction::id)->state = "CompleteAbort";
     logs[0].open_from = -1;
     return {};
   }
-  mirror_result<std::vector<std::string>> groups() override { return {}; }
-  mirror_results<std::uint32_t> members(std::span<const std::string>) override { return {}; }
-  mirror_results<std::vector<wire::mirror_offset>>
+  call_result<std::vector<std::string>> groups() override { return {}; }
+  call_results<std::uint32_t> members(std::span<const std::string>) override { return {}; }
+  call_results<std::vector<wire::mirror_offset>>
   group_offsets(std::span<const std::string>) override {
     return {};
   }
-  mirror_result<> commit(std::span<const wire::mirror_offset>) override { return {}; }
+  call_result<> commit(std::span<const wire::mirror_offset>) override { return {}; }
 
   [[nodiscard]] bool is_fenced() const {
     return std::ranges::find(rules, fence_of("orders")) != rules.end();
@@ -173,7 +173,7 @@ class source final : public mirror_source {
 };
 
 struct site_log {
-  std::vector<site_batch> batches{};
+  std::vector<target_batch> batches{};
   std::int64_t start = 0;
   std::int64_t end = 0;
   bool is_open = false;
@@ -181,7 +181,7 @@ struct site_log {
   std::vector<wire::mirror_open_transaction> unended{};
 };
 
-class site final : public mirror_site {
+class target final : public target_cluster {
  public:
   std::array<site_log, 2> logs{};
   std::vector<wire::imported_transaction> imported;
@@ -193,7 +193,7 @@ class site final : public mirror_site {
   bool nodes_know = true;
   std::vector<std::size_t> heads_asked; ///< Each call of read_heads() adds its number of places.
 
-  explicit site(wire::mirror_link link = {}) {
+  explicit target(wire::mirror_link link = {}) {
     link.name = "old";
     link.revision = 1;
     link.topics = {"orders"};
@@ -225,7 +225,7 @@ class site final : public mirror_site {
   }
   std::vector<log_id> led_logs() override { return {log_id{1}, log_id{2}}; }
   bool disk_is_short() override { return is_full; }
-  mirror_result<wire::mirror_updated> update(const wire::mirror_update& changes) override {
+  call_result<wire::mirror_updated> update(const wire::mirror_update& changes) override {
     wire::mirror_updated answer;
     for (const auto& each : changes.rows)
       if (each.revision == row().revision + 1)
@@ -237,8 +237,8 @@ class site final : public mirror_site {
           {name, row().revision, says_fetched && row().is_fetched(), nodes_know});
     return answer;
   }
-  mirror_result<> report(const wire::mirror_report&) override { return {}; }
-  mirror_result<std::vector<wire::mirror_progress>> progress(const std::string&) override {
+  call_result<> report(const wire::mirror_report&) override { return {}; }
+  call_result<std::vector<wire::mirror_progress>> progress(const std::string&) override {
     return reported;
   }
   std::vector<result<wire::mirror_log_state>>
@@ -279,46 +279,49 @@ class site final : public mirror_site {
     }
     ended_.push_back({id, log.end});
   }
-  std::vector<site_appended> appended(std::uint64_t) override { return std::exchange(ended_, {}); }
-  std::vector<result<site_extent>> extents(std::span<const log_id> asked) override {
-    std::vector<result<site_extent>> all;
+  std::vector<target_appended> appended(std::uint64_t) override {
+    return std::exchange(ended_, {});
+  }
+  std::vector<result<target_extent>> extents(std::span<const log_id> asked) override {
+    std::vector<result<target_extent>> all;
     for (const auto id : asked) {
       const auto& log = logs.at(id.value - 1);
-      all.emplace_back(site_extent{log.start, log.end, log.end});
+      all.emplace_back(target_extent{log.start, log.end, log.end});
     }
     return all;
   }
-  mirror_result<std::vector<site_batch>> read(log_id id, std::int64_t offset, std::uint32_t,
+  call_result<std::vector<target_batch>> read(log_id id, std::int64_t offset, std::uint32_t,
                                               bool) override {
     for (const auto& batch : logs.at(id.value - 1).batches)
       if (batch.end > offset)
         return std::vector{batch};
     return {};
   }
-  mirror_results<std::vector<site_batch>> read_heads(std::span<const site_place> places) override {
+  call_results<std::vector<target_batch>>
+  read_heads(std::span<const target_place> places) override {
     heads_asked.push_back(places.size());
-    return mirror_site::read_heads(places);
+    return target_cluster::read_heads(places);
   }
-  mirror_result<wire::mirror_groups_state>
+  call_result<wire::mirror_groups_state>
   change_groups(const std::string&, std::span<const wire::mirror_group_change>) override {
     return {};
   }
-  mirror_result<std::vector<wire::mirror_offset>> group_offsets(const std::string&) override {
+  call_result<std::vector<wire::mirror_offset>> group_offsets(const std::string&) override {
     return {};
   }
-  mirror_result<> import_transactions(std::span<const wire::imported_transaction> all) override {
+  call_result<> import_transactions(std::span<const wire::imported_transaction> all) override {
     imported.assign(all.begin(), all.end());
     return {};
   }
-  mirror_result<std::vector<wire::acl>> acls() override { return {}; }
-  mirror_result<> change_acls(std::span<const wire::acl>, std::span<const wire::acl>) override {
+  call_result<std::vector<wire::acl>> acls() override { return {}; }
+  call_result<> change_acls(std::span<const wire::acl>, std::span<const wire::acl>) override {
     return {};
   }
 
  private:
   mirrors table_;
   std::shared_ptr<const mirror_tables> tables_;
-  std::vector<site_appended> ended_;
+  std::vector<target_appended> ended_;
 };
 
-} // namespace lance::cluster::copy_scene
+} // namespace lance::cluster::mirror::copy_scene

@@ -13,7 +13,7 @@
 #include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::cluster::frames_testing {
+namespace lance::cluster::mirror::frames_testing {
 
 namespace {
 
@@ -79,7 +79,7 @@ struct copied_log {
   }
   std::vector<storage::batch_header> copy(const bytes& batches) {
     const auto framed = frame_batches(batches, end());
-    REQUIRE_FALSE(framed.trouble.is_set());
+    REQUIRE_FALSE(framed.error.is_set());
     std::vector<storage::batch_header> headers;
     for (const auto& frame : framed.frames) {
       const auto appended = append(frame);
@@ -111,7 +111,7 @@ TEST_CASE("mirror frames: batches below the end and a cut batch are ignored") {
   CHECK(framed.end == 5);
   CHECK(framed.last_epoch == 4);
   CHECK_FALSE(framed.has_gap);
-  CHECK_FALSE(framed.trouble.is_set());
+  CHECK_FALSE(framed.error.is_set());
 }
 
 TEST_CASE("mirror frames: a bad batch names its cause, and the batches before it count") {
@@ -119,7 +119,7 @@ TEST_CASE("mirror frames: a bad batch names its cause, and the batches before it
     const auto answer = joined({records_at(0, 2), bad});
     const auto framed = frame_batches(answer, 0);
     CHECK(framed.end == 2);
-    return framed.trouble.cause;
+    return framed.error.cause;
   };
   auto bad = records_at(2, 1);
   bad.back() ^= std::byte{1};
@@ -132,7 +132,7 @@ TEST_CASE("mirror frames: a bad batch names its cause, and the batches before it
   CHECK(cause_behind_good(records_at(1, 1)) == mirror_cause::bad_answer);
   CHECK(cause_behind_good(records_at(std::numeric_limits<std::int64_t>::max(), 2)) ==
         mirror_cause::bad_answer);
-  CHECK(frame_batches(records_at(0, 5), 3).trouble.cause == mirror_cause::truncated);
+  CHECK(frame_batches(records_at(0, 5), 3).error.cause == mirror_cause::truncated);
 }
 
 TEST_CASE("mirror frames: the log refuses a repeated frame, a corrupted one, and an old level") {
@@ -255,4 +255,4 @@ TEST_CASE("mirror rules: after a fail-over a copied producer skips sequences onc
   CHECK_FALSE(jump_to(20));
 }
 
-} // namespace lance::cluster::frames_testing
+} // namespace lance::cluster::mirror::frames_testing

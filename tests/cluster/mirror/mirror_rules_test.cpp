@@ -2,10 +2,10 @@
 
 #include <catch2/catch.hpp>
 
-namespace lance::cluster::rules_testing {
+namespace lance::cluster::mirror::rules_testing {
 
 TEST_CASE("mirror rules: a permit holds for one term, and a seal outdates earlier revisions") {
-  mirror_permit permit;
+  append_permit permit;
   CHECK(permit.open(term{2}, term{3}, 1).error().code == errc::fenced);
   REQUIRE(permit.open(term{3}, term{3}, 1));
   CHECK(permit.is_open(term{3}));
@@ -35,21 +35,21 @@ TEST_CASE("mirror rules: a repeated batch meets its copy behind a gap") {
 
 TEST_CASE("mirror rules: a write waits, is forwarded or is stored by the topic's state") {
   wire::mirror_topic row;
-  CHECK(judge_write(nullptr, true) == mirror_write::store);
-  CHECK(judge_write(&row, true) == mirror_write::wait);
+  CHECK(route_write(nullptr, true) == write_route::store);
+  CHECK(route_write(&row, true) == write_route::wait);
   row.state = wire::mirror_state::forwarding;
-  CHECK(judge_write(&row, true) == mirror_write::forward);
-  CHECK(judge_write(&row, false) == mirror_write::wait);
+  CHECK(route_write(&row, true) == write_route::forward);
+  CHECK(route_write(&row, false) == write_route::wait);
   CHECK_FALSE(checks_transactions(&row));
   row.state = wire::mirror_state::returning;
-  CHECK(judge_write(&row, true) == mirror_write::store);
+  CHECK(route_write(&row, true) == write_route::store);
   CHECK(checks_transactions(&row));
   row.step = wire::mirror_step::holding;
-  CHECK(judge_write(&row, true) == mirror_write::wait);
+  CHECK(route_write(&row, true) == write_route::wait);
 }
 
 TEST_CASE("mirror rules: the source's epochs end at the fork, and replaced ones where logs part") {
-  using kind = epoch_answer::kind;
+  using kind = epoch_end_rule::kind;
   wire::mirror_topic row{
       .epoch_base = 2000, .first_epoch_base = 1000, .partitions = {{.fork = 70, .parted = 40}}};
   CHECK(shown_epoch(&row, term{3}) == 2003);
@@ -62,4 +62,4 @@ TEST_CASE("mirror rules: the source's epochs end at the fork, and replaced ones 
   CHECK(end_of_epoch(&row, 1, 7).what == kind::by_term);
 }
 
-} // namespace lance::cluster::rules_testing
+} // namespace lance::cluster::mirror::rules_testing

@@ -6,7 +6,7 @@
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/mirror/mirrors_shapes.hpp"
 
-namespace lance::cluster::table_story {
+namespace lance::cluster::mirror::table_story {
 
 using state = wire::mirror_state;
 using step = wire::mirror_step;
@@ -47,7 +47,7 @@ struct linked_tables {
     if (!planned)
       return planned.error().sentence;
     apply_all(*planned);
-    return refused.empty() ? "" : refused.front().trouble.detail;
+    return refused.empty() ? "" : refused.front().error.detail;
   }
   std::string write(const wire::mirror_topic& next) { return update({.rows = {next}}); }
 
@@ -256,8 +256,8 @@ TEST_CASE_METHOD(linked_tables, "mirror reports: a new leader does not undo the 
   const auto status = reports.status_of(row(), topics, false, 0);
   CHECK(status.lag.value_or(0) == 4);
   CHECK(status.complete_ms == 700);
-  CHECK(status.trouble.is_set());
-  CHECK_FALSE(reports.status_of(row(), topics, false, 16 * s_in_ns).trouble.is_set());
+  CHECK(status.error.is_set());
+  CHECK_FALSE(reports.status_of(row(), topics, false, 16 * s_in_ns).error.is_set());
 }
 
 TEST_CASE_METHOD(linked_tables, "mirror reports: a silent node counts only after it was away") {
@@ -298,4 +298,4 @@ TEST_CASE_METHOD(linked_tables, "mirrors: a new cluster ends all that would chan
   CHECK(plan_reading_only(table).empty());
 }
 
-} // namespace lance::cluster::table_story
+} // namespace lance::cluster::mirror::table_story

@@ -12,13 +12,13 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/mirror/group_gate.hpp"
-#include "cluster/mirror/mirror_site.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::cluster::two_sides {
+namespace lance::cluster::mirror::two_sides {
 
 using bytes = std::vector<std::byte>;
 using texts = std::vector<std::string>;
@@ -53,7 +53,7 @@ inline texts values_in(byte_view batches) {
 }
 
 struct batch_log {
-  std::vector<site_batch> batches{};
+  std::vector<target_batch> batches{};
 
   [[nodiscard]] std::int64_t end() const { return batches.empty() ? 0 : batches.back().end; }
   std::int64_t add(bytes batch, bool aborted = false) {
@@ -73,11 +73,11 @@ struct batch_log {
   [[nodiscard]] texts values() const { return values_in(from(0)); }
 };
 
-inline tl::unexpected<wire::mirror_trouble> no_answer() {
-  return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::unreachable, "no answer"}};
+inline tl::unexpected<wire::mirror_error> no_answer() {
+  return tl::unexpected{wire::mirror_error{wire::mirror_cause::unreachable, "no answer"}};
 }
 
-struct far_side : mirror_source {
+struct far_side : source_cluster {
   struct group {
     std::uint32_t members = 0;
     std::vector<wire::mirror_offset> offsets{};
@@ -93,19 +93,19 @@ struct far_side : mirror_source {
   std::vector<source_fetched> fetched;
   bytes fetched_bytes;
 
-  mirror_result<source_catalog> catalog(std::span<const std::string>) override {
+  call_result<source_catalog> catalog(std::span<const std::string>) override {
     if (is_away)
       return no_answer();
     return source_catalog{"far", {{"orders", uuid, {{1, 4}}}}};
   }
-  mirror_results<wire::topic_settings> settings(std::span<const std::string>) override {
+  call_results<wire::topic_settings> settings(std::span<const std::string>) override {
     return {wire::topic_settings{{"max.message.bytes", "1000"}}};
   }
-  mirror_results<std::int64_t> offsets(std::span<const source_partition>, source_position which,
-                                       std::int64_t) override {
+  call_results<std::int64_t> offsets(std::span<const source_partition>, source_position which,
+                                     std::int64_t) override {
     return {which == source_position::start ? 0 : log.end()};
   }
-  mirror_results<source_epoch_end> epoch_ends(std::span<const source_epoch>) override {
+  call_results<source_epoch_end> epoch_ends(std::span<const source_epoch>) override {
     return {source_epoch_end{4, log.end()}};
   }
   void start_fetch(std::int32_t, std::span<const source_offset> from,
@@ -128,53 +128,52 @@ struct far_side : mirror_source {
     return std::exchange(produced, {});
   }
   void wake() noexcept override {}
-  mirror_result<> create_acls(std::span<const wire::acl>) override {
+  call_result<> create_acls(std::span<const wire::acl>) override {
     is_fenced = true;
     return {};
   }
-  mirror_result<> delete_acls(std::span<const wire::acl>) override {
+  call_result<> delete_acls(std::span<const wire::acl>) override {
     is_fenced = false;
     return {};
   }
-  mirror_result<texts> groups() override {
+  call_result<texts> groups() override {
     texts names;
     for (const auto& [name, one] : its_groups)
       names.push_back(name);
     return names;
   }
-  mirror_results<std::uint32_t> members(std::span<const std::string> names) override {
-    mirror_results<std::uint32_t> counts;
+  call_results<std::uint32_t> members(std::span<const std::string> names) override {
+    call_results<std::uint32_t> counts;
     for (const auto& name : names)
       counts.emplace_back(its_groups.contains(name) ? its_groups.at(name).members : 0U);
     return counts;
   }
-  mirror_results<std::vector<wire::mirror_offset>>
+  call_results<std::vector<wire::mirror_offset>>
   group_offsets(std::span<const std::string> names) override {
-    mirror_results<std::vector<wire::mirror_offset>> all;
+    call_results<std::vector<wire::mirror_offset>> all;
     for (const auto& name : names)
       all.emplace_back(its_groups.contains(name) ? its_groups.at(name).offsets
                                                  : std::vector<wire::mirror_offset>{});
     return all;
   }
-  mirror_result<> commit(std::span<const wire::mirror_offset> given) override {
+  call_result<> commit(std::span<const wire::mirror_offset> given) override {
     its_groups[given.front().group].offsets.assign(given.begin(), given.end());
     return {};
   }
 
-  // No course of these tests makes the remaining calls.
-  mirror_results<std::uint64_t> sizes(std::span<const std::string>) override { return {}; }
-  mirror_result<std::vector<wire::acl>> acls(const wire::acl_filter&, std::int32_t) override {
+  // No task of these tests makes the remaining calls.
+  call_results<std::uint64_t> sizes(std::span<const std::string>) override { return {}; }
+  call_result<std::vector<wire::acl>> acls(const wire::acl_filter&, std::int32_t) override {
     return no_answer();
   }
-  mirror_results<std::vector<source_producer>>
-  producers(std::span<const source_partition>) override {
+  call_results<std::vector<source_producer>> producers(std::span<const source_partition>) override {
     return {};
   }
-  mirror_result<std::vector<source_transaction>> transactions() override { return no_answer(); }
-  mirror_result<> abort_transaction(const std::string&) override { return no_answer(); }
+  call_result<std::vector<source_transaction>> transactions() override { return no_answer(); }
+  call_result<> abort_transaction(const std::string&) override { return no_answer(); }
 };
 
-struct near_side final : mirror_site {
+struct near_side final : target_cluster {
   struct group {
     group_origin origin{};
     std::int64_t offset = -1;
@@ -211,10 +210,10 @@ struct near_side final : mirror_site {
       next.partitions = {{.fork = log.end(), .stable = log.end()}};
     });
   }
-  /// Steps the course whenever it is due, for this number of seconds.
-  void run(auto& course, std::uint64_t seconds) {
+  /// Steps the task whenever it is due, for this number of seconds.
+  void run(auto& task, std::uint64_t seconds) {
     for (const auto until_ns = now_ns + seconds * s_in_ns; now_ns < until_ns;)
-      now_ns = std::max(now_ns + ms_in_ns, course.step());
+      now_ns = std::max(now_ns + ms_in_ns, task.step());
   }
 
   [[nodiscard]] std::uint64_t steady_ns() const noexcept override { return now_ns; }
@@ -224,7 +223,7 @@ struct near_side final : mirror_site {
   std::shared_ptr<const mirror_tables> tables() override {
     return std::make_shared<const mirror_tables>(known);
   }
-  mirror_result<wire::mirror_updated> update(const wire::mirror_update& changes) override {
+  call_result<wire::mirror_updated> update(const wire::mirror_update& changes) override {
     if (!changes.saved.empty())
       REQUIRE(known.table.apply(mirror_offsets_saved{changes.saved}));
     for (const auto& each : changes.rows) {
@@ -244,18 +243,18 @@ struct near_side final : mirror_site {
   ask_logs(std::span<const wire::mirror_log_request>) override {
     return {wire::mirror_log_state{.end = log.end(), .stable = log.end()}};
   }
-  std::vector<result<site_extent>> extents(std::span<const log_id>) override {
-    return {site_extent{0, log.end(), log.end()}};
+  std::vector<result<target_extent>> extents(std::span<const log_id>) override {
+    return {target_extent{0, log.end(), log.end()}};
   }
-  mirror_result<std::vector<site_batch>> read(log_id, std::int64_t offset, std::uint32_t,
+  call_result<std::vector<target_batch>> read(log_id, std::int64_t offset, std::uint32_t,
                                               bool) override {
-    std::vector<site_batch> some;
+    std::vector<target_batch> some;
     for (const auto& each : log.batches)
       if (each.end > offset && some.size() < 2)
         some.push_back(each);
     return some;
   }
-  mirror_result<wire::mirror_groups_state>
+  call_result<wire::mirror_groups_state>
   change_groups(const std::string&, std::span<const wire::mirror_group_change> changes) override {
     wire::mirror_groups_state state;
     changes_sent += changes.size();
@@ -270,7 +269,7 @@ struct near_side final : mirror_site {
     state.wanted = wanted;
     return state;
   }
-  mirror_result<std::vector<wire::mirror_offset>> group_offsets(const std::string& topic) override {
+  call_result<std::vector<wire::mirror_offset>> group_offsets(const std::string& topic) override {
     std::vector<wire::mirror_offset> all;
     for (const auto& [name, one] : groups)
       if (one.offset >= 0)
@@ -278,21 +277,21 @@ struct near_side final : mirror_site {
     return all;
   }
 
-  // No course of these tests makes the remaining calls.
+  // No task of these tests makes the remaining calls.
   [[nodiscard]] node_id self() const noexcept override { return node_id{1}; }
   std::vector<log_id> led_logs() override { return {}; }
   bool disk_is_short() override { return false; }
-  mirror_result<> report(const wire::mirror_report&) override { return no_answer(); }
-  mirror_result<std::vector<wire::mirror_progress>> progress(const std::string&) override {
+  call_result<> report(const wire::mirror_report&) override { return no_answer(); }
+  call_result<std::vector<wire::mirror_progress>> progress(const std::string&) override {
     return no_answer();
   }
   void append(log_id, std::span<const mirror_frame>) override {}
-  std::vector<site_appended> appended(std::uint64_t) override { return {}; }
-  mirror_result<> import_transactions(std::span<const wire::imported_transaction>) override {
+  std::vector<target_appended> appended(std::uint64_t) override { return {}; }
+  call_result<> import_transactions(std::span<const wire::imported_transaction>) override {
     return no_answer();
   }
-  mirror_result<std::vector<wire::acl>> acls() override { return no_answer(); }
-  mirror_result<> change_acls(std::span<const wire::acl>, std::span<const wire::acl>) override {
+  call_result<std::vector<wire::acl>> acls() override { return no_answer(); }
+  call_result<> change_acls(std::span<const wire::acl>, std::span<const wire::acl>) override {
     return no_answer();
   }
 };
@@ -312,4 +311,4 @@ struct sides {
   }
 };
 
-} // namespace lance::cluster::two_sides
+} // namespace lance::cluster::mirror::two_sides

@@ -96,12 +96,13 @@ void clients::produce(std::size_t index) {
   if (known == nullptr || !home_.nodes[log->leader].is_up)
     return;
   auto& node = home_.nodes[log->leader];
-  const auto what = cluster::judge_write(known, world_.now_ms < node.current_ms + tables_lease_ms);
-  if (what == cluster::mirror_write::store) {
+  const auto what =
+      cluster::mirror::route_write(known, world_.now_ms < node.current_ms + tables_lease_ms);
+  if (what == cluster::mirror::write_route::store) {
     world_.require(home_.row()->is_forked(), "a client's batch was stored in a copy", index);
     settle(from, log->store(from.batch, known) ? error_code::none
                                                : error_code::out_of_order_sequence_number);
-  } else if (what == cluster::mirror_write::forward) {
+  } else if (what == cluster::mirror::write_route::forward) {
     ++node.forwards;
     forwarded_.push_back({index, log->leader, world_.in_ms(0, 300), from.batch});
     from.is_forwarded = true;
@@ -197,7 +198,8 @@ void clients::consume() {
     there.members = here.origin.own && there.members == 0 ? 1 : 0;
   if (!world_.one_in(here.wanted_ms == 0 ? 300 : 25))
     return;
-  if (cluster::group_waits(home_.table(), moving_group, here.origin, cluster::group_access::commit))
+  if (cluster::mirror::group_waits(home_.table(), moving_group, here.origin,
+                                   cluster::mirror::group_access::commit))
     here.wanted_ms = world_.now_ms;
   else if (const auto* log = home_.log_of(partition))
     here.offsets[partition] = log->end();
@@ -212,8 +214,8 @@ void clients::ask_for_end() {
   if (!question_ || question_->log != id)
     question_ = end_question{id, world_.now_ns(), log->original().watermark};
   for (const auto& each : home_.nodes[log->leader].fetched) {
-    if (each.log != id ||
-        !cluster::has_reached_source(each.is_fetching, each.complete_ns, question_->asked_ns))
+    if (each.log != id || !cluster::mirror::has_reached_source(each.is_fetching, each.complete_ns,
+                                                               question_->asked_ns))
       continue;
     world_.require(!each.is_fetching || log->end() >= question_->source_end,
                    "a client was told an end below the source's", log->end());
@@ -227,13 +229,13 @@ void clients::check_epochs() {
     if (log == nullptr)
       return;
     const auto* row = home_.row();
-    const auto epoch = cluster::shown_epoch(row, log->in_term);
+    const auto epoch = cluster::mirror::shown_epoch(row, log->in_term);
     world_.require(epoch >= std::exchange(shown_epochs_[partition], epoch) &&
                        epoch > log->original().leader.epoch,
                    "a leader epoch has gone back", epoch);
     // A consumer comes with the source's epoch, and has to go back to the fork if it is beyond.
-    const auto answer = cluster::end_of_epoch(row, partition, log->original().leader.epoch);
-    using kind = cluster::epoch_answer::kind;
+    const auto answer = cluster::mirror::end_of_epoch(row, partition, log->original().leader.epoch);
+    using kind = cluster::mirror::epoch_end_rule::kind;
     const auto end = answer.what == kind::fixed ? answer.end : log->end();
     world_.require(row->is_forked()
                        ? answer.what != kind::wait && end == row->partitions[partition].fork
@@ -263,8 +265,8 @@ void clients::create_late_topic() {
     return;
   source_.create_topic(late_topic);
   world_.require((home_.row() != nullptr && home_.row()->state == wire::mirror_state::own) ||
-                     cluster::claim_on(home_.table(), late_topic).what !=
-                         cluster::mirror_creation::free,
+                     cluster::mirror::claim_on(home_.table(), late_topic).what !=
+                         cluster::mirror::mirror_creation::free,
                  "a client may create a topic that the source has", 0);
 }
 

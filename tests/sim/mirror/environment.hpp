@@ -55,8 +55,8 @@ class environment {
   bool has_faults = true;
   std::uint64_t calmness = 1; ///< Faults are rarer by this factor.
   hazard at_source = hazard::none;
-  /// Each call of a course lets time pass before and after its effect. Clients, faults and other
-  /// courses may act meanwhile, so a caller holds no reference to their state across it.
+  /// Each call of a task lets time pass before and after its effect. Clients, faults and other
+  /// tasks may act meanwhile, so a caller holds no reference to their state across it.
   std::function<void()> pause;
 };
 

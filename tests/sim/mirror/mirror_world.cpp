@@ -6,12 +6,12 @@
 #include <memory>
 #include <utility>
 
-#include "cluster/mirror/catalog_course.hpp"
-#include "cluster/mirror/group_course.hpp"
-#include "cluster/mirror/return_course.hpp"
-#include "cluster/mirror/takeover_course.hpp"
+#include "cluster/mirror/catalog_task.hpp"
+#include "cluster/mirror/group_task.hpp"
+#include "cluster/mirror/return_task.hpp"
+#include "cluster/mirror/takeover_task.hpp"
 #include "tests/sim/mirror/clients.hpp"
-#include "tests/sim/mirror/node_site.hpp"
+#include "tests/sim/mirror/node_target.hpp"
 #include "tests/sim/mirror/source_client.hpp"
 
 namespace lance::sim::mirror {
@@ -24,11 +24,11 @@ constexpr std::int64_t fetcher_sleep_ms = 160;
 constexpr std::int64_t mirror_settle_ms = 180'000;
 constexpr std::int64_t never_ms = std::numeric_limits<std::int64_t>::max();
 
-/// A course runs as if on a thread of its own: while it waits in a call, the others go on.
+/// A task runs as if on a thread of its own: while it waits in a call, the others go on.
 struct course_thread {
   course_thread(environment& world, model_source& there, model_cluster& home, std::size_t at,
                 bool is_takeover)
-      : node(at), source(world, there, is_alive), site(world, home, at, is_alive, is_takeover) {}
+      : node(at), source(world, there, is_alive), target(world, home, at, is_alive, is_takeover) {}
 
   std::size_t node;
   bool is_alive = true;
@@ -36,7 +36,7 @@ struct course_thread {
   bool leads_meta = false;
   std::int64_t ends_ms = never_ms; ///< A replaced leader of `__meta` goes on until this time.
   source_client source;
-  node_site site;
+  node_target target;
   std::function<void()> step;
 };
 
@@ -75,42 +75,42 @@ class mirror_history {
   // A fetcher without work sleeps, and so notices new tables and leaderships late.
   void start_fetcher(std::size_t node) {
     auto& thread = add_thread(node);
-    thread.step =
-        [this, &thread, due_ms = std::int64_t{0},
-         course = std::make_shared<cluster::fetch_course>(
-             link_name, thread.source, thread.site, cluster::source_fetch_limits{})]() mutable {
-          if (world_.now_ms < due_ms && !thread.site.has_appends() &&
-              (home_.nodes[thread.node].fetched.empty() || thread.source.awaits_records()))
-            return;
-          course->step(0);
-          due_ms = world_.now_ms + fetcher_sleep_ms;
-          if (thread.is_alive)
-            home_.nodes[thread.node].fetched = course->logs();
-        };
+    thread.step = [this, &thread, due_ms = std::int64_t{0},
+                   task = std::make_shared<cluster::mirror::fetcher>(
+                       link_name, thread.source, thread.target,
+                       cluster::mirror::source_fetch_limits{})]() mutable {
+      if (world_.now_ms < due_ms && !thread.target.has_appends() &&
+          (home_.nodes[thread.node].fetched.empty() || thread.source.awaits_records()))
+        return;
+      task->step(0);
+      due_ms = world_.now_ms + fetcher_sleep_ms;
+      if (thread.is_alive)
+        home_.nodes[thread.node].fetched = task->logs();
+    };
   }
 
-  // A thread wakes when its course is due, or when its node has new tables.
+  // A thread wakes when its task is due, or when its node has new tables.
   template <class Course>
   std::shared_ptr<Course> start_leader_course(bool is_takeover = false) {
     auto& thread = add_thread(home_.meta_leader, is_takeover);
-    auto course = std::make_shared<Course>(link_name, thread.source, thread.site);
+    auto task = std::make_shared<Course>(link_name, thread.source, thread.target);
     thread.leads_meta = true;
-    thread.step = [this, &thread, course, due_ns = std::uint64_t{0},
-                   seen = std::shared_ptr<const cluster::mirror_tables>{}]() mutable {
+    thread.step = [this, &thread, task, due_ns = std::uint64_t{0},
+                   seen = std::shared_ptr<const cluster::mirror::mirror_tables>{}]() mutable {
       const auto& tables = home_.nodes[thread.node].tables;
       if (seen == tables && world_.now_ns() < due_ns)
         return;
       seen = tables;
-      due_ns = course->step();
+      due_ns = task->step();
     };
-    return course;
+    return task;
   }
 
   void start_leader_courses() {
-    catalog_ = start_leader_course<cluster::catalog_course>();
-    start_leader_course<cluster::group_course>();
-    start_leader_course<cluster::takeover_course>(true);
-    start_leader_course<cluster::return_course>();
+    catalog_ = start_leader_course<cluster::mirror::catalog_task>();
+    start_leader_course<cluster::mirror::group_task>();
+    start_leader_course<cluster::mirror::takeover_task>(true);
+    start_leader_course<cluster::mirror::return_task>();
   }
 
   [[nodiscard]] std::size_t running_node() {
@@ -221,7 +221,7 @@ class mirror_history {
                                    *home_.table().find_link(link_name), main_topic, partition};
     std::set<std::uint64_t> ids;
     for (int pages = 0; pages < 10'000; ++pages) {
-      const auto page = cluster::find_missing(asked, asker.source, asker.site);
+      const auto page = cluster::mirror::find_missing(asked, asker.source, asker.target);
       world_.require(page.has_value(), page ? "" : "missing fails: " + page.error().detail, pages);
       if (!page)
         break;
@@ -260,7 +260,8 @@ class mirror_history {
   model_cluster home_;
   clients clients_;
   std::vector<std::shared_ptr<course_thread>> threads_;
-  std::shared_ptr<cluster::catalog_course> catalog_; // The course is that of the present leader.
+  std::shared_ptr<cluster::mirror::catalog_task>
+      catalog_; // The task is that of the present leader.
   int stalls_ = 0;
   bool seals_ = false;
 };

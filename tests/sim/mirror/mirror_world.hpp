@@ -1,5 +1,5 @@
 // In one history, three nodes copy a topic from a source, take it over and return it. The table of
-// mirrors, all courses, the appender with its producers, and the rules for clients are the
+// mirrors, all tasks, the appender with its producers, and the rules for clients are the
 // product's. The source, Raft, the actors and the clients are models. tests/sim/README.md lists the
 // promises.
 #pragma once

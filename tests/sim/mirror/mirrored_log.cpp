@@ -70,11 +70,12 @@ void mirrored_log::keep(const storage::sealed_batch& sealed, batch_bytes bytes) 
   world_.note("stored: log, batch, end, flags", id().value, batch, end(), sealed.header.flags);
 }
 
-result<> mirrored_log::copy(const cluster::mirror_frame& frame, const wire::mirror_topic& row) {
+result<> mirrored_log::copy(const cluster::mirror::mirror_frame& frame,
+                            const wire::mirror_topic& row) {
   const auto payload = frame.payload();
   auto request = request_for(payload);
   request.record_count = frame.count;
-  const auto sealed = cluster::append_mirrored(appender_, request, frame.from);
+  const auto sealed = cluster::mirror::append_mirrored(appender_, request, frame.from);
   if (!sealed) {
     world_.require(sealed.error().code == errc::out_of_sequence, "the log has refused a good frame",
                    frame.from);
@@ -145,7 +146,8 @@ result<> mirrored_log::trim(std::int64_t before, bool overtaken) {
     return {};
   world_.require(before <= original_.start, "records were deleted that the source has", before);
   const byte_view none;
-  const auto sealed = cluster::trim_mirrored(appender_, request_for(none), before, overtaken);
+  const auto sealed =
+      cluster::mirror::trim_mirrored(appender_, request_for(none), before, overtaken);
   if (!sealed)
     return tl::unexpected{sealed.error()};
   keep(*sealed, {});
@@ -176,11 +178,11 @@ bool mirrored_log::store(const batch_bytes& batch, const wire::mirror_topic* row
   const auto verdict = appender_.judge(stamp, world_.now_ns()).verdict;
   if (verdict == storage::producer_verdict::duplicate ||
       (verdict == storage::producer_verdict::gap &&
-       cluster::repeated_copy(row, partition_, appender_.producers(), stamp)))
+       cluster::mirror::repeated_copy(row, partition_, appender_.producers(), stamp)))
     return true;
   if (verdict != storage::producer_verdict::fresh &&
       !(verdict == storage::producer_verdict::gap &&
-        cluster::sequence_jump(row, partition_, appender_.producers(), stamp)))
+        cluster::mirror::sequence_jump(row, partition_, appender_.producers(), stamp)))
     return false;
   append_own({.payload = {},
               .flags = flag::record_batch | flag::counts_records,
@@ -205,7 +207,7 @@ void mirrored_log::abort_open_transactions() {
   }
 }
 
-cluster::site_extent mirrored_log::extent() const {
+cluster::mirror::target_extent mirrored_log::extent() const {
   const auto stable = appender_.producers().stable_end(
       {appender_.next_number(), appender_.end_offset(), appender_.end_record()});
   return {start_, std::max(start_, static_cast<std::int64_t>(stable.record.value)), end()};
@@ -224,10 +226,10 @@ bool mirrored_log::is_aborted(const stored_batch& batch) const noexcept {
   return outcomes_.outcome_of(batch.header.number) == batch_outcome::aborted;
 }
 
-std::vector<cluster::site_batch> mirrored_log::read(std::int64_t offset, std::uint32_t bytes,
-                                                    bool stable) const {
+std::vector<cluster::mirror::target_batch>
+mirrored_log::read(std::int64_t offset, std::uint32_t bytes, bool stable) const {
   const auto limit = stable ? extent().stable : end();
-  std::vector<cluster::site_batch> found;
+  std::vector<cluster::mirror::target_batch> found;
   std::size_t size = 0;
   for (auto at = std::ranges::upper_bound(batches_, offset, {}, end_offset_of);
        at != batches_.end() && end_offset_of(*at) <= limit && size < bytes; ++at) {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cluster/mirror/mirror_rules.hpp"
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 #include "storage/log/appender.hpp"
 #include "tests/sim/mirror/model_source.hpp"
 
@@ -26,7 +26,8 @@ class mirrored_log {
 
   void elect(std::size_t node);
   /// `row` is the newest one, which has the reported gaps.
-  [[nodiscard]] result<> copy(const cluster::mirror_frame& frame, const wire::mirror_topic& row);
+  [[nodiscard]] result<> copy(const cluster::mirror::mirror_frame& frame,
+                              const wire::mirror_topic& row);
   [[nodiscard]] result<> trim(std::int64_t before, bool overtaken);
   /// Stores a client's batch unless it is a repetition. Returns false if its sequence is refused.
   [[nodiscard]] bool store(const batch_bytes& batch, const wire::mirror_topic* row);
@@ -36,10 +37,10 @@ class mirrored_log {
   [[nodiscard]] std::int64_t end() const noexcept {
     return static_cast<std::int64_t>(appender_.end_record().value);
   }
-  [[nodiscard]] cluster::site_extent extent() const;
+  [[nodiscard]] cluster::mirror::target_extent extent() const;
   [[nodiscard]] wire::mirror_log_state state() const;
-  [[nodiscard]] std::vector<cluster::site_batch> read(std::int64_t offset, std::uint32_t bytes,
-                                                      bool stable) const;
+  [[nodiscard]] std::vector<cluster::mirror::target_batch>
+  read(std::int64_t offset, std::uint32_t bytes, bool stable) const;
   [[nodiscard]] bool is_aborted(const stored_batch& batch) const noexcept;
   /// Checks that committed readers get the same copied batches on both sides.
   void compare_outcomes() const;
@@ -52,7 +53,7 @@ class mirrored_log {
 
   std::size_t leader = 0;
   term in_term{1};
-  cluster::mirror_permit permit;
+  cluster::mirror::append_permit permit;
 
  private:
   [[nodiscard]] storage::append_request request_for(const byte_view& payload) const;

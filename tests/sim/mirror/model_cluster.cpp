@@ -29,7 +29,7 @@ std::string text_of(const wire::mirror_topic& row) {
   for (const auto& each : row.partitions)
     text += ", fork " + std::to_string(each.fork) + " parted " + std::to_string(each.parted) +
             " returned " + std::to_string(each.returned);
-  return text + (row.trouble.is_set() ? ", " + row.trouble.detail : "") + ", revision";
+  return text + (row.error.is_set() ? ", " + row.error.detail : "") + ", revision";
 }
 
 } // namespace
@@ -56,8 +56,8 @@ const std::string& model_cluster::topic_of(log_id log) const {
 // -- the tables ------------------------------------------------------------------------------
 
 void model_cluster::publish() {
-  tables_ = std::make_shared<const cluster::mirror_tables>(
-      cluster::mirror_tables_of(table_, topics_, places_));
+  tables_ = std::make_shared<const cluster::mirror::mirror_tables>(
+      cluster::mirror::mirror_tables_of(table_, topics_, places_));
   nodes[meta_leader].tables = tables_;
   row_ = tables_->table.find_topic(main_topic);
   const auto topic = tables_->topics.find(main_topic);
@@ -65,14 +65,14 @@ void model_cluster::publish() {
     main_logs_[at] = topic == tables_->topics.end() ? nullptr : &logs.at(topic->second.logs[at]);
 }
 
-void model_cluster::apply(const cluster::mirror_entry& entry) {
-  if (const auto* kept = std::get_if<cluster::mirror_topic_kept>(&entry)) {
+void model_cluster::apply(const cluster::mirror::mirror_entry& entry) {
+  if (const auto* kept = std::get_if<cluster::mirror::mirror_topic_kept>(&entry)) {
     const auto& next = kept->row;
     world_.note(text_of(next), next.revision);
     if (next.name == main_topic && row() != nullptr)
       check_transition(*row(), next);
   }
-  const auto decoded = cluster::decode_mirror_entry(cluster::encode(entry));
+  const auto decoded = cluster::mirror::decode_mirror_entry(encode(entry));
   world_.require(decoded && table_.apply(*decoded), "the table has refused a planned entry",
                  entry.index());
   publish();
@@ -121,14 +121,14 @@ bool model_cluster::change(const wire::change_mirror_request& asked) {
   return true;
 }
 
-cluster::mirror_result<wire::mirror_updated>
+cluster::mirror::call_result<wire::mirror_updated>
 model_cluster::update(const wire::mirror_update& asked) {
   wire::mirror_updated answer;
   const auto sent = wire::decode_mirror_call<wire::mirror_update>(wire::encode_mirror_call(asked));
   const auto planned = table_.plan_update(sent.value(), topics_, answer.refused);
   if (!planned)
     return tl::unexpected{
-        wire::mirror_trouble{wire::mirror_cause::local_failure, planned.error().sentence}};
+        wire::mirror_error{wire::mirror_cause::local_failure, planned.error().sentence}};
   for (const auto& each : *planned)
     apply(each);
   const auto carry_out = [&](const std::string& name, const auto& entry) {
@@ -138,13 +138,13 @@ model_cluster::update(const wire::mirror_update& asked) {
       apply_to_topics(**entry);
   };
   for (const auto& name : asked.replaced)
-    carry_out(name, cluster::plan_replacement(table_, topics_, asked.link, name));
+    carry_out(name, cluster::mirror::plan_replacement(table_, topics_, asked.link, name));
   const cluster::topic_facts facts{topics_, places_, model_node_ids.front(), true,
                                    runtime::newest_formats};
   for (const auto& each : asked.shapes)
-    carry_out(each.name, cluster::plan_shape(table_, facts, asked.link, each, 1));
+    carry_out(each.name, cluster::mirror::plan_shape(table_, facts, asked.link, each, 1));
   for (const auto& each : answer.refused)
-    world_.require(!each.trouble.is_set(), "an update was refused: " + each.trouble.detail, 0);
+    world_.require(!each.error.is_set(), "an update was refused: " + each.error.detail, 0);
   for (std::size_t node = 0; node < node_count; ++node)
     if (nodes[node].is_up)
       reports_.node_is_up(model_node_ids[node], world_.now_ns());
@@ -171,8 +171,8 @@ void model_cluster::check_transition(const wire::mirror_topic& before,
       check_returned(before, at);
   } else if (before.state != after.state && after.state == state::stopped) {
     world_.count(counted::stop);
-    world_.require(explains_stop(world_.at_source, after.trouble.cause),
-                   "a healthy topic was stopped: " + after.trouble.detail, after.revision);
+    world_.require(explains_stop(world_.at_source, after.error.cause),
+                   "a healthy topic was stopped: " + after.error.detail, after.revision);
   } else if (before.step != after.step && after.step == wire::mirror_step::restoring) {
     world_.count(counted::recopy);
   }
@@ -210,7 +210,7 @@ void model_cluster::check_returned(const wire::mirror_topic& before, std::uint32
 void model_cluster::elect_meta(std::size_t node) {
   meta_leader = node;
   nodes[node].tables = tables_;
-  reports_ = cluster::mirror_reports{world_.now_ns()};
+  reports_ = cluster::mirror::mirror_reports{world_.now_ns()};
   world_.count(counted::election);
   world_.note("elected: __meta, node", node);
 }
@@ -265,7 +265,8 @@ result<wire::mirror_log_state> model_cluster::ask(const wire::mirror_log_request
   return done.map([&] { return log.state(); });
 }
 
-result<> model_cluster::append(std::size_t node, log_id log, const cluster::mirror_frame& frame) {
+result<> model_cluster::append(std::size_t node, log_id log,
+                               const cluster::mirror::mirror_frame& frame) {
   const auto found = logs.find(log);
   if (found == logs.end() || found->second.leader != node)
     return fail(errc::forward_failed);
@@ -290,7 +291,7 @@ void model_cluster::tick() {
     if (log == nullptr || !log->has_open_transactions() || !nodes[log->leader].is_up)
       continue;
     const auto* known = row_at(log->leader);
-    if (known == nullptr || !cluster::checks_transactions(known) ||
+    if (known == nullptr || !cluster::mirror::checks_transactions(known) ||
         known->step == wire::mirror_step::holding) // A held log takes no marker.
       continue;
     world_.require(row()->is_forked(), "a transaction of the source was aborted here", partition);
@@ -306,7 +307,7 @@ model_cluster::change_groups(std::span<const wire::mirror_group_change> changes,
   for (const auto& change : changes) {
     auto& group = groups[change.group];
     const bool was_own = group.origin.own;
-    const bool stores = cluster::apply_group_change(group.origin, change);
+    const bool stores = cluster::mirror::apply_group_change(group.origin, change);
     world_.note("group: verb, stored, own", change.verb, stores, group.origin.own);
     world_.require(!stores || !was_own || change.verb == wire::mirror_group_verb::restore,
                    "a copy has moved an own group", change.offsets.size());

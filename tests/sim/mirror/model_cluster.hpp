@@ -10,7 +10,7 @@
 #include <string>
 
 #include "cluster/metadata/topology.hpp"
-#include "cluster/mirror/fetch_course.hpp"
+#include "cluster/mirror/fetcher.hpp"
 #include "cluster/mirror/group_gate.hpp"
 #include "cluster/mirror/mirrors_reports.hpp"
 #include "tests/sim/mirror/mirrored_log.hpp"
@@ -22,9 +22,9 @@ struct model_node {
   std::int64_t changes_ms = 0;      ///< A node that is down starts again at this time.
   std::int64_t frozen_until_ms = 0; ///< The node applies no entry before this time.
   std::int64_t current_ms = 0;      ///< The node last had all entries at this time.
-  std::shared_ptr<const cluster::mirror_tables> tables;
+  std::shared_ptr<const cluster::mirror::mirror_tables> tables;
   /// The fetcher has told this progress after its last step.
-  std::vector<cluster::fetched_log> fetched;
+  std::vector<cluster::mirror::fetched_log> fetched;
   int forwards = 0; ///< The member counts the forwarded batches under way.
 };
 
@@ -42,14 +42,15 @@ class model_cluster {
 
   /// Returns whether the operator's command has changed the table.
   bool change(const wire::change_mirror_request& asked);
-  [[nodiscard]] cluster::mirror_result<wire::mirror_updated>
+  [[nodiscard]] cluster::mirror::call_result<wire::mirror_updated>
   update(const wire::mirror_update& asked);
   void take(const wire::mirror_report& report);
   /// Sends the node's report, as the mirror actor does.
   void report(std::size_t node);
   [[nodiscard]] std::vector<wire::mirror_progress> progress(const std::string& topic) const;
   [[nodiscard]] result<wire::mirror_log_state> ask(const wire::mirror_log_request& asked);
-  [[nodiscard]] result<> append(std::size_t node, log_id log, const cluster::mirror_frame& frame);
+  [[nodiscard]] result<> append(std::size_t node, log_id log,
+                                const cluster::mirror::mirror_frame& frame);
   /// Only a take-over may release a group that still has members, or for which no client waits.
   [[nodiscard]] wire::mirror_groups_state
   change_groups(std::span<const wire::mirror_group_change> changes, bool is_takeover);
@@ -58,8 +59,9 @@ class model_cluster {
   /// Nodes apply entries, and leaders abort the transactions that no coordinator knows.
   void tick();
 
-  [[nodiscard]] const cluster::mirrors& table() const noexcept { return table_; }
-  [[nodiscard]] const std::shared_ptr<const cluster::mirror_tables>& tables() const noexcept {
+  [[nodiscard]] const cluster::mirror::mirrors& table() const noexcept { return table_; }
+  [[nodiscard]] const std::shared_ptr<const cluster::mirror::mirror_tables>&
+  tables() const noexcept {
     return tables_;
   }
   /// Both functions are about the main topic, and return null while it lacks a row or its logs.
@@ -75,7 +77,7 @@ class model_cluster {
   std::set<wire::acl> acls;
 
  private:
-  void apply(const cluster::mirror_entry& entry);
+  void apply(const cluster::mirror::mirror_entry& entry);
   void apply_to_topics(const cluster::metadata_entry& entry);
   void publish();
   void check_transition(const wire::mirror_topic& before, const wire::mirror_topic& after);
@@ -85,11 +87,11 @@ class model_cluster {
 
   environment& world_;
   model_source& source_;
-  cluster::mirrors table_;
+  cluster::mirror::mirrors table_;
   cluster::metadata topics_;
   cluster::topology places_;
-  cluster::mirror_reports reports_;
-  std::shared_ptr<const cluster::mirror_tables> tables_;
+  cluster::mirror::mirror_reports reports_;
+  std::shared_ptr<const cluster::mirror::mirror_tables> tables_;
   const wire::mirror_topic* row_ = nullptr;
   std::array<mirrored_log*, partition_count> main_logs_{};
   std::array<std::int64_t, partition_count> replaced_ends_{}; // Earlier topics had these ends.

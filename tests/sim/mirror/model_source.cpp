@@ -12,7 +12,7 @@ const source_batch* source_log::batch_at(std::int64_t base_offset) const noexcep
   return found != batches.end() && found->head.base_offset == base_offset ? &*found : nullptr;
 }
 
-cluster::source_epoch_end source_log::end_of(std::int32_t epoch) const {
+cluster::mirror::source_epoch_end source_log::end_of(std::int32_t epoch) const {
   if (epoch > leader.epoch)
     return {};
   const auto next = epoch_starts.upper_bound(epoch);
@@ -128,12 +128,12 @@ const source_topic_model& model_source::with_id(const std::string& uuid) const {
   return *std::ranges::find(all_, uuid, &source_topic_model::uuid);
 }
 
-produce_answer model_source::produce(const cluster::source_partition& to, const batch_bytes& batch,
-                                     bool is_link, bool awaits_replicas) {
+produce_answer model_source::produce(const cluster::mirror::source_partition& to,
+                                     const batch_bytes& batch, bool is_link, bool awaits_replicas) {
   if (is_link && is_away())
     return {error_code::request_timed_out};
   auto& log = find(to.topic)->logs[to.partition];
-  if (acls_at(log.leader.broker).contains(cluster::fence_of(to.topic)) &&
+  if (acls_at(log.leader.broker).contains(cluster::mirror::fence_of(to.topic)) &&
       !(is_link && link_passes_fence))
     return {error_code::topic_authorization_failed};
   const auto answer = log.append(batch, world_.now_ms);

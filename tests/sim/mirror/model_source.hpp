@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
 #include "storage/format/segment_outcomes.hpp"
 #include "tests/sim/mirror/batches.hpp"
 #include "tests/sim/mirror/environment.hpp"
@@ -47,7 +47,7 @@ struct source_log {
   std::vector<source_batch> batches;
   std::vector<source_batch> lost; ///< A truncation has cut these batches off.
   std::map<std::int32_t, std::int64_t> epoch_starts{{0, 0}};
-  cluster::source_leader leader{0, 0};
+  cluster::mirror::source_leader leader{0, 0};
   std::int64_t start = 0;
   std::int64_t watermark = 0;
   std::int64_t stalled_until_ms = 0;
@@ -60,7 +60,7 @@ struct source_log {
     return open_from < 0 ? watermark : std::min(open_from, watermark);
   }
   [[nodiscard]] const source_batch* batch_at(std::int64_t base_offset) const noexcept;
-  [[nodiscard]] cluster::source_epoch_end end_of(std::int32_t epoch) const;
+  [[nodiscard]] cluster::mirror::source_epoch_end end_of(std::int32_t epoch) const;
 
   /// Judges the sequence as Kafka does, and appends the batch unless it is a repetition.
   produce_answer append(const batch_bytes& batch, std::int64_t now_ms);
@@ -99,7 +99,7 @@ class model_source {
   }
 
   /// With `awaits_replicas` the outcome is unknown while the high watermark stands still.
-  produce_answer produce(const cluster::source_partition& to, const batch_bytes& batch,
+  produce_answer produce(const cluster::mirror::source_partition& to, const batch_bytes& batch,
                          bool is_link, bool awaits_replicas);
   /// A broker applies a change of ACLs late, but before it leads a further partition.
   void change_acls(std::span<const wire::acl> added, std::span<const wire::acl> removed);

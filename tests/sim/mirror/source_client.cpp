@@ -7,7 +7,7 @@ namespace lance::sim::mirror {
 
 namespace {
 
-wire::mirror_trouble source_unreachable() {
+wire::mirror_error source_unreachable() {
   return {wire::mirror_cause::unreachable, "the source does not answer"};
 }
 
@@ -39,14 +39,14 @@ auto source_client::call_each(std::span<const Asked> asked, Serve serve) -> many
   return all ? *all : many<T>(asked.size(), one<T>{tl::unexpected{all.error()}});
 }
 
-auto source_client::route_of(const cluster::source_partition& at) const -> route {
+auto source_client::route_of(const cluster::mirror::source_partition& at) const -> route {
   const auto found = routes_.find(at.topic);
   return found == routes_.end() ? route{}
                                 : route{found->second.uuid, found->second.partitions[at.partition]};
 }
 
-tl::expected<source_log*, error_code> source_client::log_at(const cluster::source_partition& at,
-                                                            const route& known) {
+tl::expected<source_log*, error_code>
+source_client::log_at(const cluster::mirror::source_partition& at, const route& known) {
   auto* topic = source_.find(at.topic);
   if (topic == nullptr || topic->uuid != known.uuid)
     return tl::unexpected{error_code::unknown_topic_id};
@@ -56,13 +56,13 @@ tl::expected<source_log*, error_code> source_client::log_at(const cluster::sourc
   return &log;
 }
 
-auto source_client::log_at(const cluster::source_partition& at) -> one<source_log*> {
+auto source_client::log_at(const cluster::mirror::source_partition& at) -> one<source_log*> {
   return log_at(at, route_of(at)).map_error([](error_code) { return source_unreachable(); });
 }
 
-auto source_client::catalog(names topics) -> one<cluster::source_catalog> {
-  auto answer = call<cluster::source_catalog>([&] {
-    cluster::source_catalog all{"source"};
+auto source_client::catalog(names topics) -> one<cluster::mirror::source_catalog> {
+  auto answer = call<cluster::mirror::source_catalog>([&] {
+    cluster::mirror::source_catalog all{"source"};
     for (const auto& [name, topic] : source_.topics())
       if (topics.empty() || std::ranges::find(topics, name) != topics.end())
         all.topics.push_back({name, topic->uuid, {topic->logs[0].leader, topic->logs[1].leader}});
@@ -94,26 +94,29 @@ auto source_client::sizes(names topics) -> many<std::uint64_t> {
 }
 
 // All records of a history have one time, which no link asks for.
-auto source_client::offsets(partitions asked, cluster::source_position which, std::int64_t)
+auto source_client::offsets(partitions asked, cluster::mirror::source_position which, std::int64_t)
     -> many<std::int64_t> {
-  return call_each<std::int64_t>(asked, [&](const cluster::source_partition& at) {
+  return call_each<std::int64_t>(asked, [&](const cluster::mirror::source_partition& at) {
     return log_at(at).map([&](const source_log* log) {
-      return which == cluster::source_position::start    ? log->start
-             : which == cluster::source_position::stable ? log->stable()
-                                                         : log->watermark;
+      return which == cluster::mirror::source_position::start    ? log->start
+             : which == cluster::mirror::source_position::stable ? log->stable()
+                                                                 : log->watermark;
     });
   });
 }
 
-auto source_client::epoch_ends(std::span<const cluster::source_epoch> epochs)
-    -> many<cluster::source_epoch_end> {
-  return call_each<cluster::source_epoch_end>(epochs, [&](const cluster::source_epoch& asked) {
-    return log_at(asked.at).map([&](const source_log* log) { return log->end_of(asked.epoch); });
-  });
+auto source_client::epoch_ends(std::span<const cluster::mirror::source_epoch> epochs)
+    -> many<cluster::mirror::source_epoch_end> {
+  return call_each<cluster::mirror::source_epoch_end>(
+      epochs, [&](const cluster::mirror::source_epoch& asked) {
+        return log_at(asked.at).map(
+            [&](const source_log* log) { return log->end_of(asked.epoch); });
+      });
 }
 
-void source_client::start_fetch(std::int32_t broker, std::span<const cluster::source_offset> from,
-                                const cluster::source_fetch_limits& limits) {
+void source_client::start_fetch(std::int32_t broker,
+                                std::span<const cluster::mirror::source_offset> from,
+                                const cluster::mirror::source_fetch_limits& limits) {
   open_fetch fetch{broker, {}, limits, world_.now_ms};
   for (const auto& each : from)
     fetch.from.emplace_back(each, route_of(each.at));
@@ -133,9 +136,10 @@ bool source_client::awaits_records() {
          std::ranges::all_of(fetches_, [this](const auto& each) { return is_held(each); });
 }
 
-cluster::source_records source_client::read(const cluster::source_offset& from, const route& known,
-                                            const cluster::source_fetch_limits& limits) {
-  cluster::source_records answer{from};
+cluster::mirror::source_records
+source_client::read(const cluster::mirror::source_offset& from, const route& known,
+                    const cluster::mirror::source_fetch_limits& limits) {
+  cluster::mirror::source_records answer{from};
   const auto found = log_at(from.at, known);
   if (!found || from.offset < (*found)->start || from.offset > (*found)->end()) {
     answer.error =
@@ -171,9 +175,9 @@ cluster::source_records source_client::read(const cluster::source_offset& from, 
   return answer;
 }
 
-std::vector<cluster::source_fetched> source_client::finish_fetches(std::uint64_t) {
+std::vector<cluster::mirror::source_fetched> source_client::finish_fetches(std::uint64_t) {
   answers_.clear();
-  std::vector<cluster::source_fetched> ended;
+  std::vector<cluster::mirror::source_fetched> ended;
   if (source_.is_slow() && !world_.one_in(12))
     return ended;
   for (auto at = fetches_.begin(); at != fetches_.end();) {
@@ -183,8 +187,8 @@ std::vector<cluster::source_fetched> source_client::finish_fetches(std::uint64_t
     }
     const auto fetch = std::move(*at);
     at = fetches_.erase(at);
-    const auto records = call<std::vector<cluster::source_records>>([&] {
-      std::vector<cluster::source_records> all;
+    const auto records = call<std::vector<cluster::mirror::source_records>>([&] {
+      std::vector<cluster::mirror::source_records> all;
       all.reserve(fetch.from.size());
       for (const auto& [from, known] : fetch.from)
         all.push_back(read(from, known, fetch.limits));
@@ -200,13 +204,13 @@ std::vector<cluster::source_fetched> source_client::finish_fetches(std::uint64_t
   return ended;
 }
 
-void source_client::start_produce(std::uint64_t cookie, const cluster::source_partition& to,
+void source_client::start_produce(std::uint64_t cookie, const cluster::mirror::source_partition& to,
                                   std::vector<std::byte> batch) {
   produces_.push_back({cookie, to, std::move(batch)});
 }
 
-std::vector<cluster::source_produced> source_client::finish_produces(std::uint64_t) {
-  std::vector<cluster::source_produced> ended;
+std::vector<cluster::mirror::source_produced> source_client::finish_produces(std::uint64_t) {
+  std::vector<cluster::mirror::source_produced> ended;
   for (const auto& each : std::exchange(produces_, {})) {
     const auto answer = call<produce_answer>([&] {
                           const auto log = log_at(each.to, route_of(each.to));
@@ -243,9 +247,10 @@ auto source_client::delete_acls(std::span<const wire::acl> removed) -> one<> {
   });
 }
 
-auto source_client::producers(partitions asked) -> many<std::vector<cluster::source_producer>> {
-  using list = std::vector<cluster::source_producer>;
-  return call_each<list>(asked, [&](const cluster::source_partition& at) {
+auto source_client::producers(partitions asked)
+    -> many<std::vector<cluster::mirror::source_producer>> {
+  using list = std::vector<cluster::mirror::source_producer>;
+  return call_each<list>(asked, [&](const cluster::mirror::source_partition& at) {
     return log_at(at).map([](const source_log* log) {
       std::map<std::int64_t, std::int32_t> sequences;
       for (const auto& each : log->batches)
@@ -259,16 +264,16 @@ auto source_client::producers(partitions asked) -> many<std::vector<cluster::sou
   });
 }
 
-auto source_client::transactions() -> one<std::vector<cluster::source_transaction>> {
-  return call<std::vector<cluster::source_transaction>>([&] {
+auto source_client::transactions() -> one<std::vector<cluster::mirror::source_transaction>> {
+  return call<std::vector<cluster::mirror::source_transaction>>([&] {
     const bool is_open = std::ranges::any_of(source_.main_logs(),
                                              [](const auto& log) { return log.open_from >= 0; });
-    return std::vector<cluster::source_transaction>{{transactional_id,
-                                                     is_open ? "Ongoing" : "Empty",
-                                                     transactional_producer,
-                                                     0,
-                                                     60'000,
-                                                     {main_topic}}};
+    return std::vector<cluster::mirror::source_transaction>{{transactional_id,
+                                                             is_open ? "Ongoing" : "Empty",
+                                                             transactional_producer,
+                                                             0,
+                                                             60'000,
+                                                             {main_topic}}};
   });
 }
 

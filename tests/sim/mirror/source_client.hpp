@@ -1,4 +1,4 @@
-// Each course reaches the model source through this client. Like a client of Kafka, the class
+// Each task reaches the model source through this client. Like a client of Kafka, the class
 // routes by its last catalog, and the source refuses a request with an old topic id or leader
 // epoch.
 #pragma once
@@ -11,14 +11,14 @@
 
 namespace lance::sim::mirror {
 
-class source_client final : public cluster::mirror_source {
+class source_client final : public cluster::mirror::source_cluster {
  public:
   template <class T = void>
-  using one = cluster::mirror_result<T>;
+  using one = cluster::mirror::call_result<T>;
   template <class T>
-  using many = cluster::mirror_results<T>;
+  using many = cluster::mirror::call_results<T>;
   using names = std::span<const std::string>;
-  using partitions = std::span<const cluster::source_partition>;
+  using partitions = std::span<const cluster::mirror::source_partition>;
 
   /// All calls fail once `is_alive` is false. The arguments outlive the client.
   source_client(environment& world, model_source& source, const bool& is_alive)
@@ -27,25 +27,25 @@ class source_client final : public cluster::mirror_source {
   /// Returns whether fetches are under way, and the brokers hold all of them.
   [[nodiscard]] bool awaits_records();
 
-  one<cluster::source_catalog> catalog(names topics) override;
+  one<cluster::mirror::source_catalog> catalog(names topics) override;
   many<wire::topic_settings> settings(names topics) override;
   many<std::uint64_t> sizes(names topics) override;
-  many<std::int64_t> offsets(partitions asked, cluster::source_position which,
+  many<std::int64_t> offsets(partitions asked, cluster::mirror::source_position which,
                              std::int64_t time_ms) override;
-  many<cluster::source_epoch_end>
-  epoch_ends(std::span<const cluster::source_epoch> epochs) override;
-  void start_fetch(std::int32_t broker, std::span<const cluster::source_offset> from,
-                   const cluster::source_fetch_limits& limits) override;
-  std::vector<cluster::source_fetched> finish_fetches(std::uint64_t wait_ns) override;
-  void start_produce(std::uint64_t cookie, const cluster::source_partition& to,
+  many<cluster::mirror::source_epoch_end>
+  epoch_ends(std::span<const cluster::mirror::source_epoch> epochs) override;
+  void start_fetch(std::int32_t broker, std::span<const cluster::mirror::source_offset> from,
+                   const cluster::mirror::source_fetch_limits& limits) override;
+  std::vector<cluster::mirror::source_fetched> finish_fetches(std::uint64_t wait_ns) override;
+  void start_produce(std::uint64_t cookie, const cluster::mirror::source_partition& to,
                      std::vector<std::byte> batch) override;
-  std::vector<cluster::source_produced> finish_produces(std::uint64_t wait_ns) override;
+  std::vector<cluster::mirror::source_produced> finish_produces(std::uint64_t wait_ns) override;
   void wake() noexcept override {}
   one<std::vector<wire::acl>> acls(const wire::acl_filter& filter, std::int32_t broker) override;
   one<> create_acls(std::span<const wire::acl> added) override;
   one<> delete_acls(std::span<const wire::acl> removed) override;
-  many<std::vector<cluster::source_producer>> producers(partitions asked) override;
-  one<std::vector<cluster::source_transaction>> transactions() override;
+  many<std::vector<cluster::mirror::source_producer>> producers(partitions asked) override;
+  one<std::vector<cluster::mirror::source_transaction>> transactions() override;
   one<> abort_transaction(const std::string& id) override;
   one<std::vector<std::string>> groups() override;
   many<std::uint32_t> members(names asked) override;
@@ -55,17 +55,17 @@ class source_client final : public cluster::mirror_source {
  private:
   struct route {
     std::string uuid;
-    cluster::source_leader leader;
+    cluster::mirror::source_leader leader;
   };
   struct open_fetch {
     std::int32_t broker = -1;
-    std::vector<std::pair<cluster::source_offset, route>> from;
-    cluster::source_fetch_limits limits;
+    std::vector<std::pair<cluster::mirror::source_offset, route>> from;
+    cluster::mirror::source_fetch_limits limits;
     std::int64_t sent_ms = 0;
   };
   struct open_produce {
     std::uint64_t cookie = 0;
-    cluster::source_partition to;
+    cluster::mirror::source_partition to;
     batch_bytes batch;
   };
 
@@ -75,19 +75,20 @@ class source_client final : public cluster::mirror_source {
   one<T> call(Serve serve);
   template <class T, class Asked, class Serve>
   many<T> call_each(std::span<const Asked> asked, Serve serve);
-  [[nodiscard]] route route_of(const cluster::source_partition& at) const;
-  [[nodiscard]] tl::expected<source_log*, error_code> log_at(const cluster::source_partition& at,
-                                                             const route& known);
-  [[nodiscard]] one<source_log*> log_at(const cluster::source_partition& at);
+  [[nodiscard]] route route_of(const cluster::mirror::source_partition& at) const;
+  [[nodiscard]] tl::expected<source_log*, error_code>
+  log_at(const cluster::mirror::source_partition& at, const route& known);
+  [[nodiscard]] one<source_log*> log_at(const cluster::mirror::source_partition& at);
   /// A broker holds a Fetch until it has records or an error, at most for the Fetch's waiting time.
   [[nodiscard]] bool is_held(const open_fetch& fetch);
-  [[nodiscard]] cluster::source_records read(const cluster::source_offset& from, const route& known,
-                                             const cluster::source_fetch_limits& limits);
+  [[nodiscard]] cluster::mirror::source_records
+  read(const cluster::mirror::source_offset& from, const route& known,
+       const cluster::mirror::source_fetch_limits& limits);
 
   environment& world_;
   model_source& source_;
   const bool& is_alive_;
-  std::map<std::string, cluster::source_topic> routes_;
+  std::map<std::string, cluster::mirror::source_topic> routes_;
   std::set<std::int32_t> connected_;
   std::vector<open_fetch> fetches_;
   std::vector<open_produce> produces_;

@@ -128,7 +128,7 @@ TEST_CASE("lnc mirror cutover: waits for the last step, and succeeds only with a
     CHECK(script.changes.size() == 2);
   }
   SECTION("the cut-over is undone") {
-    topic.trouble = {wire::mirror_cause::still_written, "producer 4"};
+    topic.error = {wire::mirror_cause::still_written, "producer 4"};
     const auto failed = script.run({"cutover", "old", "orders", "--json"});
     CHECK(failed.code == exit_code::failed);
     CHECK_THAT(failed.errors, Catch::Contains("mirror cutover failed for topic 'orders'"));
@@ -179,7 +179,7 @@ TEST_CASE("lnc mirror missing: prints all pages with the source's offsets") {
 
 TEST_CASE("lnc mirror status: the source's text stays within its line") {
   auto list = following_orders();
-  list.topics[0].trouble = {wire::mirror_cause::bad_answer, "a\nb\x1b[2J"};
+  list.topics[0].error = {wire::mirror_cause::bad_answer, "a\nb\x1b[2J"};
   const auto text = mirror_status_text(list);
   CHECK_THAT(text, Catch::Contains("orders: bad_answer: a\\x0ab\\x1b[2J\n"));
   CHECK_THAT(text, Catch::Contains("500ms"));

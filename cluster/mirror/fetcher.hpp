@@ -1,7 +1,7 @@
-// The course copies the partitions of one link that this node leads. The end of each log is the
+// The fetcher copies the partitions of one link that this node leads. The end of each log is the
 // only cursor.
 //
-// The class decides, and acts only through its source and its site, which outlive it. One thread
+// The class decides, and acts only through its source and its target, which outlive it. One thread
 // owns all three.
 #pragma once
 
@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "cluster/mirror/mirror_site.hpp"
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 struct fetched_log {
   log_id log{};
@@ -23,10 +23,10 @@ struct fetched_log {
   bool is_fetching = false;      ///< The source answers for the log, and the copy is not paused.
   std::uint64_t led_ns = 0;      ///< This node began to copy the log at this steady time.
 };
-/// The course has stored a gap in the topic's row, or has stopped the topic for `trouble`.
+/// The fetcher has stored a gap in the topic's row, or has stopped the topic for `error`.
 struct fetch_event {
   std::string topic{};
-  wire::mirror_trouble trouble{};
+  wire::mirror_error error{};
   wire::mirror_gap gap{};
 };
 struct fetch_totals {
@@ -35,19 +35,19 @@ struct fetch_totals {
   std::uint64_t gap_offsets = 0;
 };
 
-class fetch_course {
+class fetcher {
  public:
-  fetch_course(std::string link, mirror_source& source, mirror_site& site,
-               source_fetch_limits limits);
-  ~fetch_course();
+  fetcher(std::string link, source_cluster& source, target_cluster& target,
+          source_fetch_limits limits);
+  ~fetcher();
 
-  /// Opens new logs, starts fetches, and appends their answers. Waits at most `wait_ns` for an
+  /// Opens new logs, starts fetches, and appends their responses. Waits at most `wait_ns` for an
   /// answer. Stores gaps, and stops topics whose copy cannot go on.
   void step(std::uint64_t wait_ns);
-  /// The owner sends the progress with mirror_site::report().
+  /// The owner sends the progress with target_cluster::report().
   [[nodiscard]] std::vector<fetched_log> logs() const;
   [[nodiscard]] fetch_totals totals() const noexcept;
-  /// Returns the events since the previous call. The course keeps at most 1,024 of them.
+  /// Returns the events since the previous call. The fetcher keeps at most 1,024 of them.
   [[nodiscard]] std::vector<fetch_event> take_events();
 
  private:
@@ -59,4 +59,4 @@ class fetch_course {
 [[nodiscard]] bool has_reached_source(bool is_fetching, std::uint64_t complete_ns,
                                       std::uint64_t asked_ns) noexcept;
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,4 +1,4 @@
-#include "cluster/mirror/fetch_answers.hpp"
+#include "cluster/mirror/fetch_responses.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -8,39 +8,39 @@
 #include "wire/kafka/error_code.hpp"
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
 // Returns true if the cursor is still the end of the log. A replaced leader has an old cursor, and
 // must not store what it concludes from that.
-bool fetch_cursor_holds(fetch_context& with, fetch_partition& part) {
+bool cursor_holds(fetch_context& with, fetch_partition& part) {
   const wire::mirror_log_request request{.log = part.shown.log,
                                          .verb = wire::mirror_log_verb::inspect};
-  const auto log = with.site.ask_logs({&request, 1}).front();
+  const auto log = with.target.ask_logs({&request, 1}).front();
   if (log && log->in_term == part.cursor->in_term && log->end == part.cursor->next)
     return true;
   with.reopen(part, log ? errc::not_leader : log.error().code);
   return false;
 }
 
-bool fetch_store_row(fetch_context& with, fetch_partition& part, wire::mirror_topic row) {
+bool store_row(fetch_context& with, fetch_partition& part, wire::mirror_topic row) {
   ++row.revision;
-  const auto answer = with.site.update({.link = with.link, .rows = {std::move(row)}});
-  if (answer && answer->refused.empty())
+  const auto response = with.target.update({.link = with.link, .rows = {std::move(row)}});
+  if (response && response->refused.empty())
     return true;
-  with.retry(part, answer ? trouble_of(part, wire::mirror_cause::local_failure,
+  with.retry(part, response ? error_of(part, wire::mirror_cause::local_failure,
                                        "the topic's row cannot be changed. " +
-                                           answer->refused.front().trouble.detail)
-                          : answer.error());
+                                           response->refused.front().error.detail)
+                            : response.error());
   return false;
 }
 
 // Returns the time up to which any leader has reported the copy as complete, or 0.
-mirror_result<std::int64_t> fetch_complete_ms(fetch_context& with, const fetch_partition& part) {
+call_result<std::int64_t> fetch_complete_ms(fetch_context& with, const fetch_partition& part) {
   auto known = with.reported.find(part.shown.topic);
   if (known == with.reported.end()) {
-    auto reported = with.site.progress(part.shown.topic);
+    auto reported = with.target.progress(part.shown.topic);
     if (!reported)
       return tl::unexpected{reported.error()};
     known = with.reported.emplace(part.shown.topic, *std::move(reported)).first;
@@ -53,9 +53,9 @@ mirror_result<std::int64_t> fetch_complete_ms(fetch_context& with, const fetch_p
 }
 
 // Adds the gap to the row, unless a previous leader has done so before it failed.
-bool fetch_store_gap(fetch_context& with, fetch_partition& part, std::int64_t to) {
+bool store_gap(fetch_context& with, fetch_partition& part, std::int64_t to) {
   auto row = with.row_of(part);
-  wire::mirror_gap gap{part.shown.progress.partition, part.cursor->next, to, with.site.wall_ms()};
+  wire::mirror_gap gap{part.shown.progress.partition, part.cursor->next, to, with.target.wall_ms()};
   for (const auto& known : row.gaps)
     if (known.partition == gap.partition && known.from <= gap.from && gap.from < known.to)
       gap.from = known.to;
@@ -66,7 +66,7 @@ bool fetch_store_gap(fetch_context& with, fetch_partition& part, std::int64_t to
     row.gaps.erase(row.gaps.begin());
   row.gaps.push_back(gap);
   row.gap_offsets += offsets;
-  if (!fetch_store_row(with, part, std::move(row)))
+  if (!store_row(with, part, std::move(row)))
     return false;
   with.totals.gap_offsets += offsets;
   with.note({.topic = part.shown.topic, .gap = gap});
@@ -75,23 +75,23 @@ bool fetch_store_gap(fetch_context& with, fetch_partition& part, std::int64_t to
 
 // Prepares the log to go on at `to`, above its end. The deletion precedes the blank batches,
 // because a successor that finds them no longer sees that the copy was overtaken.
-bool fetch_prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t to,
-                        std::int64_t source_start) {
+bool prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t to,
+                  std::int64_t source_start) {
   if (!part.appends.empty()) {
-    part.pause.fail(with.site.steady_ns());
+    part.pause.fail(with.target.steady_ns());
     return false;
   }
   auto& cursor = *part.cursor;
   // A log without records has missed some only if a leader has found it complete before.
   if (cursor.tail->is_new) {
-    const auto complete_ms = source_start <= cursor.next ? mirror_result<std::int64_t>{0}
-                                                         : fetch_complete_ms(with, part);
+    const auto complete_ms =
+        source_start <= cursor.next ? call_result<std::int64_t>{0} : fetch_complete_ms(with, part);
     if (!complete_ms)
       with.retry(part, complete_ms.error());
     if (!complete_ms || *complete_ms == 0)
       return complete_ms.has_value();
   }
-  if (!fetch_cursor_holds(with, part) || !fetch_store_gap(with, part, to))
+  if (!cursor_holds(with, part) || !store_gap(with, part, to))
     return false;
   if (cursor.next > 0) {
     const wire::mirror_log_request request{.log = part.shown.log,
@@ -99,7 +99,7 @@ bool fetch_prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t
                                            .in_term = cursor.in_term,
                                            .offset = cursor.next,
                                            .overtaken = true};
-    if (const auto log = with.site.ask_logs({&request, 1}).front(); !log) {
+    if (const auto log = with.target.ask_logs({&request, 1}).front(); !log) {
       with.reopen(part, log.error().code);
       return false;
     }
@@ -111,15 +111,15 @@ bool fetch_prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t
 // Returns the latest time at which, as the log shows, the source had not yet compacted a record of
 // the log by a tombstone or marker that the log lacks. The source still had each record when it was
 // fetched, and has written all that the log lacks after the log's last batch.
-mirror_result<std::int64_t> fetch_proved_ms(fetch_context& with, const fetch_partition& part) {
+call_result<std::int64_t> fetch_proved_ms(fetch_context& with, const fetch_partition& part) {
   constexpr std::int64_t append_delay_ms = 60'000; // A fetched batch is appended within this time.
   const auto start = part.cursor->start;
   const auto end = part.shown.progress.end;
   auto proved_ms = with.link_row().created_ms;
   if (end <= start)
     return proved_ms;
-  const auto first = with.site.read(part.shown.log, start, 1, false);
-  const auto last = first ? with.site.read(part.shown.log, end - 1, 1, false) : first;
+  const auto first = with.target.read(part.shown.log, start, 1, false);
+  const auto last = first ? with.target.read(part.shown.log, end - 1, 1, false) : first;
   if (!last)
     return tl::unexpected{last.error()};
   if (!first->empty())
@@ -134,7 +134,7 @@ mirror_result<std::int64_t> fetch_proved_ms(fetch_context& with, const fetch_par
 // Returns true if the log may take batches with gaps. Compaction at the source keeps a tombstone or
 // a marker for delete.retention.ms after it has removed the records that these stand for. Within
 // that time the log must therefore have been complete or empty, or its last batch was written.
-bool fetch_gap_is_harmless(fetch_context& with, fetch_partition& part) {
+bool gap_is_harmless(fetch_context& with, fetch_partition& part) {
   constexpr std::int64_t default_retention_ms = 86'400'000;
   const auto& settings = with.topic_of(part).settings;
   const auto& cursor = *part.cursor;
@@ -142,7 +142,7 @@ bool fetch_gap_is_harmless(fetch_context& with, fetch_partition& part) {
     return true;
   const auto retention_ms = wire::number_in(wire::value_of(settings, "delete.retention.ms"))
                                 .value_or(default_retention_ms);
-  const auto now_ms = with.site.wall_ms();
+  const auto now_ms = with.target.wall_ms();
   auto since_ms = std::max(part.began_ms, part.shown.progress.complete_ms);
   if (now_ms - since_ms <= retention_ms)
     return true;
@@ -157,60 +157,60 @@ bool fetch_gap_is_harmless(fetch_context& with, fetch_partition& part) {
     part.began_ms = since_ms;
     return true;
   }
-  part.verdict = {
-      trouble_of(part, wire::mirror_cause::compaction_overtook,
-                 "the source has compacted records from offset " + std::to_string(cursor.next) +
-                     " on while the copy was " + std::to_string(now_ms - since_ms) +
-                     " ms behind, and delete.retention.ms is " + std::to_string(retention_ms) +
-                     ", so a tombstone or an abort marker may be gone")};
+  part.failure = {
+      error_of(part, wire::mirror_cause::compaction_overtook,
+               "the source has compacted records from offset " + std::to_string(cursor.next) +
+                   " on while the copy was " + std::to_string(now_ms - since_ms) +
+                   " ms behind, and delete.retention.ms is " + std::to_string(retention_ms) +
+                   ", so a tombstone or an abort marker may be gone")};
   return false;
 }
 
-void fetch_take_error(fetch_context& with, fetch_partition& part, std::int16_t error) {
+void take_error(fetch_context& with, fetch_partition& part, std::int16_t code) {
   using wire::mirror_cause;
   using wire::kafka::error_code;
-  const auto trouble = [&](mirror_cause cause) {
-    return trouble_of(part, cause,
-                      "the source answers Fetch with the error " + std::to_string(error));
+  const auto error = [&](mirror_cause cause) {
+    return error_of(part, cause,
+                    "the source answers Fetch with the error " + std::to_string(code));
   };
   part.is_checked = false;
-  switch (static_cast<error_code>(error)) {
+  switch (static_cast<error_code>(code)) {
   case error_code::offset_out_of_range:
     part.cursor->out_of_range = true;
     part.cursor->knows_floor = false;
     part.cursor->floor = 0;
-    return with.retry(part, trouble(mirror_cause::refused_by_source));
+    return with.retry(part, error(mirror_cause::refused_by_source));
   case error_code::corrupt_message:
-    return count_bad_answer(with, part, trouble(mirror_cause::corrupt_batch));
+    return count_bad_response(with, part, error(mirror_cause::corrupt_batch));
   case error_code::topic_authorization_failed:
-    return with.pause(part, trouble_of(part, mirror_cause::not_authorized,
-                                       "the source does not allow Read on the topic"));
+    return with.pause(part, error_of(part, mirror_cause::not_authorized,
+                                     "the source does not allow Read on the topic"));
   case error_code::unknown_topic_or_partition:
   case error_code::unknown_topic_id:
   case error_code::inconsistent_topic_id:
     part.leader.reset();
-    return with.retry(part, trouble(mirror_cause::not_listed));
+    return with.retry(part, error(mirror_cause::not_listed));
   default:
     part.leader.reset();
-    return with.retry(part, trouble(mirror_cause::refused_by_source));
+    return with.retry(part, error(mirror_cause::refused_by_source));
   }
 }
 
-// Returns the offset up to which the log gets blank batches before the answer's batches. The floor
-// may lie inside a batch, which is then copied whole.
-std::int64_t fetch_first_offset(const fetch_cursor& cursor, const source_records& answer) {
-  if (answer.asked.offset <= cursor.next)
+// Returns the offset up to which the log gets blank batches before the response's batches. The
+// floor may lie inside a batch, which is then copied whole.
+std::int64_t fetch_first_offset(const fetch_cursor& cursor, const source_records& response) {
+  if (response.asked.offset <= cursor.next)
     return cursor.next;
-  if (answer.batches.size() >= wire::kafka::batch_head_bytes)
-    return std::clamp(wire::kafka::read_batch_head(answer.batches.data()).base_offset, cursor.next,
-                      answer.asked.offset);
-  return answer.watermark <= answer.asked.offset ? answer.asked.offset : cursor.next;
+  if (response.batches.size() >= wire::kafka::batch_head_bytes)
+    return std::clamp(wire::kafka::read_batch_head(response.batches.data()).base_offset,
+                      cursor.next, response.asked.offset);
+  return response.watermark <= response.asked.offset ? response.asked.offset : cursor.next;
 }
 
 // Returns the moment up to which the copy is complete with the appends under way, if it is new. A
 // copy that always lags is complete up to the moment of the last watermark that it has passed.
-std::optional<fetch_moment> fetch_completed(fetch_cursor& cursor, std::int64_t watermark,
-                                            fetch_moment sent) {
+std::optional<fetch_moment> completed_moment(fetch_cursor& cursor, std::int64_t watermark,
+                                             fetch_moment sent) {
   if (watermark < 0)
     return std::nullopt;
   // A new leader of the source may tell a watermark below records that its predecessor has
@@ -228,37 +228,37 @@ std::optional<fetch_moment> fetch_completed(fetch_cursor& cursor, std::int64_t w
 
 } // namespace
 
-std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition& part,
-                                            const source_records& answer, fetch_moment sent) {
-  if (answer.error != 0) {
-    fetch_take_error(with, part, answer.error);
+std::vector<mirror_frame> take_fetch_response(fetch_context& with, fetch_partition& part,
+                                              const source_records& response, fetch_moment sent) {
+  if (response.error != 0) {
+    take_error(with, part, response.error);
     return {};
   }
   auto& cursor = *part.cursor;
-  part.shown.progress.source_end = answer.watermark;
-  cursor.floor = std::max(cursor.floor, std::min(answer.start, answer.watermark));
+  part.shown.progress.source_end = response.watermark;
+  cursor.floor = std::max(cursor.floor, std::min(response.start, response.watermark));
 
-  if (cursor.review && answer.asked.offset < cursor.next) {
-    if (const auto read = review_transactions(cursor, answer); !read)
-      count_bad_answer(with, part, trouble_of(part, read.error().cause, read.error().detail));
+  if (cursor.review && response.asked.offset < cursor.next) {
+    if (const auto read = review_transactions(cursor, response); !read)
+      count_bad_response(with, part, error_of(part, read.error().cause, read.error().detail));
     return {};
   }
   std::vector<mirror_frame> frames;
-  const auto first = fetch_first_offset(cursor, answer);
+  const auto first = fetch_first_offset(cursor, response);
   if (first > cursor.next) {
     auto blanks = blank_frames(cursor.next, first);
     if (!blanks) {
-      count_bad_answer(with, part, trouble_of(part, blanks.error().cause, blanks.error().detail));
+      count_bad_response(with, part, error_of(part, blanks.error().cause, blanks.error().detail));
       return {};
     }
-    if (!fetch_prepare_jump(with, part, first, answer.start))
+    if (!prepare_jump(with, part, first, response.start))
       return {};
     frames = std::move(*blanks);
     cursor.review.reset();
     cursor.may_have_open = false;
   }
-  auto framed = frame_batches(answer.batches, first);
-  if (framed.has_gap && !fetch_gap_is_harmless(with, part))
+  auto framed = frame_batches(response.batches, first);
+  if (framed.has_gap && !gap_is_harmless(with, part))
     return {};
 
   const bool had_frames = !framed.frames.empty();
@@ -271,7 +271,7 @@ std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition
     cursor.tail->is_new = false;
     if (framed.last_epoch >= 0)
       cursor.tail = copied_tail{framed.last_epoch, framed.end};
-    part.bad_answers = 0;
+    part.bad_responses = 0;
   }
   cursor.next = framed.frames.empty() ? first : framed.end;
   std::ranges::move(framed.frames, std::back_inserter(frames));
@@ -283,19 +283,19 @@ std::vector<mirror_frame> take_fetch_answer(fetch_context& with, fetch_partition
     part.append_bytes += bytes;
   }
 
-  if (framed.trouble.is_set()) {
-    auto trouble = trouble_of(part, framed.trouble.cause, framed.trouble.detail);
-    if (trouble.cause == wire::mirror_cause::corrupt_batch)
-      count_bad_answer(with, part, trouble);
+  if (framed.error.is_set()) {
+    auto error = error_of(part, framed.error.cause, framed.error.detail);
+    if (error.cause == wire::mirror_cause::corrupt_batch)
+      count_bad_response(with, part, error);
     else
-      part.verdict = {std::move(trouble)};
+      part.failure = {std::move(error)};
     return frames;
   }
-  const auto completed = fetch_completed(cursor, answer.watermark, sent);
-  part.bad_answers = 0;
+  const auto completed = completed_moment(cursor, response.watermark, sent);
+  part.bad_responses = 0;
   if (part.appends.empty()) {
     part.pause = {};
-    part.shown.progress.trouble = {};
+    part.shown.progress.error = {};
     if (completed)
       part.complete(*completed);
   } else if (completed) {
@@ -308,49 +308,49 @@ void find_oversized_batches(const fetch_partitions& asked, const source_fetched&
   for (const auto& each : fetched.partitions) {
     const auto front =
         each.batches.first(std::min(each.batches.size(), wire::kafka::batch_head_bytes - 1));
-    const auto trouble = frame_batches(front, each.asked.offset).trouble;
-    if (each.error != 0 || trouble.cause != wire::mirror_cause::batch_too_large)
+    const auto error = frame_batches(front, each.asked.offset).error;
+    if (each.error != 0 || error.cause != wire::mirror_cause::batch_too_large)
       continue;
     for (auto* part : asked)
       if (part->is_checked && part->shown.topic == each.asked.at.topic &&
           part->shown.progress.partition == each.asked.at.partition)
-        part->verdict = {trouble_of(*part, trouble.cause, trouble.detail)};
+        part->failure = {error_of(*part, error.cause, error.detail)};
   }
 }
 
-void count_bad_answer(fetch_context& with, fetch_partition& part,
-                      const wire::mirror_trouble& trouble) {
-  constexpr unsigned bad_answers_max = 3;
-  if (++part.bad_answers >= bad_answers_max)
-    part.verdict = {trouble};
+void count_bad_response(fetch_context& with, fetch_partition& part,
+                        const wire::mirror_error& error) {
+  constexpr unsigned bad_responses_max = 3;
+  if (++part.bad_responses >= bad_responses_max)
+    part.failure = {error};
   else
-    with.retry(part, trouble);
+    with.retry(part, error);
 }
 
 void stop_fetched_topic(fetch_context& with, fetch_partition& part) {
-  const auto verdict = *part.verdict;
-  part.shown.progress.trouble = verdict.trouble;
-  if (!fetch_cursor_holds(with, part))
+  const auto failure = *part.failure;
+  part.shown.progress.error = failure.error;
+  if (!cursor_holds(with, part))
     return;
   auto row = with.row_of(part);
-  if (verdict.trouble.cause == wire::mirror_cause::truncated) {
+  if (failure.error.cause == wire::mirror_cause::truncated) {
     // The other partitions are no longer fetched after the stop, so they get their last check here.
     const auto& logs = with.topic_of(part).logs;
-    const auto partings = find_partings(with.source, with.site, row, logs);
+    const auto partings = find_partings(with.source, with.target, row, logs);
     row.partitions.resize(logs.size());
     for (std::size_t at = 0; at < logs.size(); ++at)
       row.partitions[at].parted = partings[at].value_or(-1);
     if (auto& own = row.partitions[part.shown.progress.partition].parted; own < 0)
-      own = verdict.parted >= 0 ? verdict.parted : part.cursor->next;
+      own = failure.parted >= 0 ? failure.parted : part.cursor->next;
   }
   row.state = wire::mirror_state::stopped;
   row.step = wire::mirror_step::none;
-  row.trouble = verdict.trouble;
-  if (!fetch_store_row(with, part, std::move(row)))
+  row.error = failure.error;
+  if (!store_row(with, part, std::move(row)))
     return;
-  with.note({.topic = part.shown.topic, .trouble = verdict.trouble});
+  with.note({.topic = part.shown.topic, .error = failure.error});
   part.close();
-  part.pause.until_ns = with.site.steady_ns() + s_in_ns; // The tables get the row meanwhile.
+  part.pause.until_ns = with.target.steady_ns() + s_in_ns; // The tables get the row meanwhile.
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

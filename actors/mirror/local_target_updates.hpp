@@ -7,7 +7,7 @@
 
 #include "wire/mirror_calls.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 /// The parts keep the order in which the leader writes the members. There is at least one part.
 [[nodiscard]] std::vector<wire::mirror_update> split_update(const wire::mirror_update& whole);
@@ -18,4 +18,4 @@ namespace lance::actors {
 split_group_changes(const std::string& link, std::span<const wire::mirror_group_change> changes,
                     std::uint32_t logs);
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -1,4 +1,4 @@
-#include "cluster/mirror/group_course.hpp"
+#include "cluster/mirror/group_task.hpp"
 
 #include <algorithm>
 #include <map>
@@ -10,7 +10,7 @@
 #include "runtime/plant.hpp"
 #include "wire/group_commands.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -32,7 +32,7 @@ constexpr std::uint64_t group_assigned_standstill_ns = 6 * s_in_ns;
 constexpr std::uint64_t group_patience_ns = 60 * s_in_ns;
 constexpr std::size_t group_notes_max = 20;
 
-/// The course remembers these facts of a group between its rounds.
+/// The task remembers these facts of a group between its rounds.
 struct group_memo {
   bool own = false;
   bool is_copied = false;
@@ -67,19 +67,19 @@ bool group_may_move(const fitted_group& group, const group_memo& memo, std::uint
 
 } // namespace
 
-struct group_course::state {
+struct group_task::state {
   std::uint64_t step();
   void note_wanted();
   void begin_round(const wire::mirror_link& settings, const mirror_tables& tables);
   void end_round();
   void copy(const wire::mirror_link& settings, std::span<const std::string> names);
   void release_without_source(const mirror_tables& tables);
-  void take(const wire::mirror_groups_state& answer);
-  void note(const std::string& subject, const wire::mirror_trouble& trouble);
+  void take(const wire::mirror_groups_state& response);
+  void note(const std::string& subject, const wire::mirror_error& error);
 
   std::string link;
-  mirror_source& source;
-  mirror_site& site;
+  source_cluster& source;
+  target_cluster& target;
   std::map<std::string, group_memo, std::less<>> memos{};
   std::map<std::string, std::uint64_t, std::less<>> wanted{}; ///< A client waits since this time.
   std::uint64_t wanted_due_ns = 0;
@@ -99,39 +99,39 @@ struct group_course::state {
   std::vector<wire::mirror_note> notes{};
 };
 
-void group_course::state::note(const std::string& subject, const wire::mirror_trouble& trouble) {
+void group_task::state::note(const std::string& subject, const wire::mirror_error& error) {
   auto& to = round ? round->notes : notes;
   auto text = wire::mirror_text(subject);
   if (to.size() < group_notes_max &&
       std::ranges::find(to, text, &wire::mirror_note::subject) == to.end())
-    to.push_back({std::move(text), trouble});
+    to.push_back({std::move(text), error});
 }
 
-void group_course::state::take(const wire::mirror_groups_state& answer) {
-  for (const auto& name : answer.own) {
+void group_task::state::take(const wire::mirror_groups_state& response) {
+  for (const auto& name : response.own) {
     memos[name].own = true;
     wanted.erase(name);
   }
 }
 
-void group_course::state::note_wanted() {
-  const auto answer = site.change_groups(link, {});
-  if (!answer) {
+void group_task::state::note_wanted() {
+  const auto response = target.change_groups(link, {});
+  if (!response) {
     wanted.clear();
-    return note("groups", answer.error());
+    return note("groups", response.error());
   }
   const auto before = std::exchange(wanted, {});
-  for (const auto& name : answer->wanted) {
+  for (const auto& name : response->wanted) {
     const auto known = before.find(name);
-    wanted.emplace(name, known == before.end() ? site.steady_ns() : known->second);
+    wanted.emplace(name, known == before.end() ? target.steady_ns() : known->second);
     memos[name].own = false; // An own group may have been deleted since.
   }
 }
 
-void group_course::state::begin_round(const wire::mirror_link& settings,
-                                      const mirror_tables& tables) {
-  round = round_state{.began_ms = site.wall_ms()};
-  round_due_ns = site.steady_ns() + group_round_ns;
+void group_task::state::begin_round(const wire::mirror_link& settings,
+                                    const mirror_tables& tables) {
+  round = round_state{.began_ms = target.wall_ms()};
+  round_due_ns = target.steady_ns() + group_round_ns;
   // The catalog fails if the address now leads to another cluster, whose groups are not the link's.
   std::vector<std::string> any;
   for (const auto& [name, row] : tables.table.topics())
@@ -160,7 +160,7 @@ void group_course::state::begin_round(const wire::mirror_link& settings,
   round->names.erase(std::ranges::unique(round->names).begin(), round->names.end());
 }
 
-void group_course::state::end_round() {
+void group_task::state::end_round() {
   if (round->is_listed)
     std::erase_if(memos, [&](const auto& each) {
       return !wanted.contains(each.first) && !std::ranges::binary_search(round->names, each.first);
@@ -172,30 +172,30 @@ void group_course::state::end_round() {
 }
 
 // The members are counted first, so the offsets of an empty group include its last commit.
-void group_course::state::copy(const wire::mirror_link& settings,
-                               std::span<const std::string> names) {
+void group_task::state::copy(const wire::mirror_link& settings,
+                             std::span<const std::string> names) {
   using runtime::plant;
   const auto members = source.members(names);
-  auto answers = source.group_offsets(names);
+  auto responses = source.group_offsets(names);
   std::vector<std::size_t> known;
   std::vector<std::vector<wire::mirror_offset>> offsets;
   for (std::size_t at = 0; at < names.size(); ++at) {
-    if (members[at] && answers[at]) {
+    if (members[at] && responses[at]) {
       known.push_back(at);
-      offsets.push_back(*std::move(answers[at]));
+      offsets.push_back(*std::move(responses[at]));
       continue;
     }
     // A group with transactions has unstable offsets in many rounds, which is no fault.
-    const auto& why = members[at] ? answers[at].error() : members[at].error();
+    const auto& why = members[at] ? responses[at].error() : members[at].error();
     if (!members[at] || why.cause != wire::mirror_cause::unreachable)
       note("group " + names[at], why);
     auto& memo = memos[names[at]];
-    memo.still_at_ns = std::max(memo.still_at_ns, site.steady_ns() + group_standstill_ns);
+    memo.still_at_ns = std::max(memo.still_at_ns, target.steady_ns() + group_standstill_ns);
     if (round && why.cause == wire::mirror_cause::unreachable && (!members[at] || !memo.sent_sum))
       round->is_complete = false;
   }
-  auto fitted = fit_group_offsets(settings, *site.tables(), site, offsets);
-  const auto now_ns = site.steady_ns();
+  auto fitted = fit_group_offsets(settings, *target.tables(), target, offsets);
+  const auto now_ns = target.steady_ns();
   std::vector<wire::mirror_group_change> changes;
   std::vector<std::pair<group_memo*, std::uint64_t>> sums;
   for (std::size_t at = 0; at < known.size(); ++at) {
@@ -222,22 +222,22 @@ void group_course::state::copy(const wire::mirror_link& settings,
   }
   if (changes.empty())
     return;
-  const auto answer = send_group_changes(link, site, std::move(changes));
+  const auto response = send_group_changes(link, target, std::move(changes));
   for (const auto& [memo, sum] : sums) {
-    memo->is_copied = memo->is_copied || answer.has_value();
-    memo->sent_sum = answer ? std::optional{sum} : std::nullopt;
+    memo->is_copied = memo->is_copied || response.has_value();
+    memo->sent_sum = response ? std::optional{sum} : std::nullopt;
     memo->sent_ns = now_ns;
   }
-  if (answer)
-    take(*answer);
+  if (response)
+    take(*response);
   else
-    note("groups", answer.error());
-  if (!answer && round)
+    note("groups", response.error());
+  if (!response && round)
     round->is_complete = false;
 }
 
 // The coordinator knows whether the last copy found a group empty, also after a change of leader.
-void group_course::state::release_without_source(const mirror_tables& tables) {
+void group_task::state::release_without_source(const mirror_tables& tables) {
   std::vector<std::string> open_topics;
   bool has_own_topic = false;
   for (const auto& [name, row] : tables.table.topics())
@@ -248,7 +248,7 @@ void group_course::state::release_without_source(const mirror_tables& tables) {
   if (!has_own_topic)
     return;
   auto candidates = wanted;
-  const auto offsets = site.group_offsets_in(open_topics);
+  const auto offsets = target.group_offsets_in(open_topics);
   if (!offsets)
     return note("groups", offsets.error());
   for (const auto& each : *offsets)
@@ -260,24 +260,24 @@ void group_course::state::release_without_source(const mirror_tables& tables) {
   for (const auto& [name, since_ns] : candidates)
     changes.push_back(
         {.group = name, .verb = wire::mirror_group_verb::release, .source_away = true});
-  if (const auto answer = site.change_groups(link, changes))
-    take(*answer);
+  if (const auto response = target.change_groups(link, changes))
+    take(*response);
 }
 
-std::uint64_t group_course::state::step() {
-  const auto tables = site.tables();
+std::uint64_t group_task::state::step() {
+  const auto tables = target.tables();
   const auto* settings = tables->table.find_link(link);
   if (settings == nullptr || settings->groups.empty()) {
     memos.clear();
     wanted.clear();
     notes.clear();
     round.reset();
-    return site.steady_ns() + group_round_ns;
+    return target.steady_ns() + group_round_ns;
   }
-  if (!round && site.steady_ns() >= round_due_ns)
+  if (!round && target.steady_ns() >= round_due_ns)
     begin_round(*settings, *tables);
-  if (site.steady_ns() >= wanted_due_ns) {
-    wanted_due_ns = site.steady_ns() + group_round_ns;
+  if (target.steady_ns() >= wanted_due_ns) {
+    wanted_due_ns = target.steady_ns() + group_round_ns;
     note_wanted();
     std::vector<std::string> names;
     names.reserve(wanted.size());
@@ -297,20 +297,20 @@ std::uint64_t group_course::state::step() {
     copy(*settings, slice);
   if (slice.size() == left.size())
     end_round();
-  const auto rested_ns = site.steady_ns() + group_slice_pause_ns;
+  const auto rested_ns = target.steady_ns() + group_slice_pause_ns;
   return round ? rested_ns : std::max(rested_ns, std::min(round_due_ns, wanted_due_ns));
 }
 
-group_course::group_course(std::string link, mirror_source& source, mirror_site& site)
-    : state_(std::make_unique<state>(state{std::move(link), source, site})) {}
+group_task::group_task(std::string link, source_cluster& source, target_cluster& target)
+    : state_(std::make_unique<state>(state{std::move(link), source, target})) {}
 
-group_course::~group_course() = default;
+group_task::~group_task() = default;
 
-std::uint64_t group_course::step() {
+std::uint64_t group_task::step() {
   return state_->step();
 }
 
-void group_course::describe(wire::mirror_link_facts& facts) const {
+void group_task::describe(wire::mirror_link_facts& facts) const {
   const auto add = [](auto& to, const auto& item) {
     if (to.size() < wire::mirror_link_notes_max)
       to.push_back(item);
@@ -331,4 +331,4 @@ void group_course::describe(wire::mirror_link_facts& facts) const {
     add(facts.notes, each);
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

@@ -1,4 +1,4 @@
-#include "actors/mirror/own_site.hpp"
+#include "actors/mirror/local_target.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -8,7 +8,7 @@
 
 #include "actors/kafka/transactional_ids.hpp"
 #include "actors/messages/group_logs.hpp"
-#include "actors/mirror/own_site_updates.hpp"
+#include "actors/mirror/local_target_updates.hpp"
 #include "client/admin/groups.hpp"
 #include "client/admin/mirrors.hpp"
 #include "wire/fetch_partitions.hpp"
@@ -16,16 +16,16 @@
 #include "wire/kafka/lwp_records.hpp"
 #include "wire/kafka/record_batch.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
-tl::unexpected<wire::mirror_trouble> site_failure(const client::failure& why) {
-  return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::local_failure,
-                                             wire::mirror_text(client::to_text(why))}};
+tl::unexpected<wire::mirror_error> target_failure(const client::failure& why) {
+  return tl::unexpected{wire::mirror_error{wire::mirror_cause::local_failure,
+                                           wire::mirror_text(client::to_text(why))}};
 }
 
-client::outcome<byte_view> site_answer_of(const client::reply_frame& reply) {
+client::outcome<byte_view> payload_of_reply(const client::reply_frame& reply) {
   if (reply.is(wire::command::topic_response))
     return reply.payload;
   if (reply.is(wire::command::error_response))
@@ -34,7 +34,7 @@ client::outcome<byte_view> site_answer_of(const client::reply_frame& reply) {
 }
 
 template <class Message>
-client::outcome<Message> site_decoded(const client::outcome<byte_view>& answer) {
+client::outcome<Message> decoded_reply(const client::outcome<byte_view>& answer) {
   if (!answer)
     return tl::unexpected{answer.error()};
   if (auto message = wire::decode_mirror_call<Message>(*answer))
@@ -42,9 +42,9 @@ client::outcome<Message> site_decoded(const client::outcome<byte_view>& answer) 
   return client::refuse(errc::bad_frame, "the reply cannot be decoded");
 }
 
-cluster::site_batch site_batch_of(const wire::fetched_batch& stored) {
+cluster::mirror::target_batch target_batch_of(const wire::fetched_batch& stored) {
   const auto& entry = stored.entry;
-  cluster::site_batch batch;
+  cluster::mirror::target_batch batch;
   batch.from = static_cast<std::int64_t>(entry.first_record.value);
   batch.end = batch.from + entry.record_count;
   batch.appended_ms = static_cast<std::int64_t>(entry.time_ns / ms_in_ns);
@@ -60,7 +60,7 @@ cluster::site_batch site_batch_of(const wire::fetched_batch& stored) {
 }
 
 // The head gets memory of its own, so that the heads of thousands of large batches stay small.
-void site_keep_head(std::vector<cluster::site_batch>& batches) {
+void keep_only_head(std::vector<cluster::mirror::target_batch>& batches) {
   if (batches.empty())
     return;
   batches.resize(1);
@@ -71,9 +71,9 @@ void site_keep_head(std::vector<cluster::site_batch>& batches) {
 
 // Sends one FetchPartitions for the places that `wanted` selects, and stores the heads that come.
 // A place stays without a batch if its log refuses, or if the reply has no room for the batch.
-void site_fetch_heads(client::admin& node, std::span<const cluster::site_place> places,
-                      std::span<const std::size_t> wanted,
-                      cluster::mirror_results<std::vector<cluster::site_batch>>& heads) {
+void fetch_heads(client::admin& node, std::span<const cluster::mirror::target_place> places,
+                 std::span<const std::size_t> wanted,
+                 cluster::mirror::call_results<std::vector<cluster::mirror::target_batch>>& heads) {
   // A forked log has further batches behind its place, of which this bound lets few come along.
   constexpr std::uint32_t partition_bytes = 128 * KiB;
   wire::fetch_partitions_request request;
@@ -97,33 +97,34 @@ void site_fetch_heads(client::admin& node, std::span<const cluster::site_place> 
       continue;
     if (const auto batch = found->batches.next()) {
       auto& head = *heads[wanted[answer.partition]];
-      head.push_back(site_batch_of(*batch));
-      site_keep_head(head);
+      head.push_back(target_batch_of(*batch));
+      keep_only_head(head);
     }
   }
 }
 
-bool site_batch_is_blank(const cluster::site_batch& batch) noexcept {
+bool is_blank_batch(const cluster::mirror::target_batch& batch) noexcept {
   return batch.record_batch && wire::kafka::read_batch_head(batch.bytes.data()).is_blank();
 }
 
 } // namespace
 
-own_site::own_site(node_id self, const link_view& view, const client::connection_options& options)
+local_target::local_target(node_id self, const link_view& view,
+                           const client::connection_options& options)
     : self_(self), view_(view), options_(options), admin_(options), connector_(options),
       appends_(options) {}
 
-std::uint64_t own_site::steady_ns() const noexcept {
+std::uint64_t local_target::steady_ns() const noexcept {
   return runtime::real_clock{}.steady_ns();
 }
 
-std::int64_t own_site::wall_ms() const noexcept {
+std::int64_t local_target::wall_ms() const noexcept {
   return static_cast<std::int64_t>(runtime::real_clock{}.wall_ns() / ms_in_ns);
 }
 
 // -- requests ----------------------------------------------------------------------------------
 
-client::outcome<> own_site::connect() {
+client::outcome<> local_target::connect() {
   if (line_ != nullptr && !line_->stale())
     return {};
   line_.reset();
@@ -134,20 +135,20 @@ client::outcome<> own_site::connect() {
   return {};
 }
 
-client::outcome<byte_view> own_site::call(wire::command code, byte_view payload) {
+client::outcome<byte_view> local_target::call(wire::command code, byte_view payload) {
   if (auto ready = connect(); !ready)
     return tl::unexpected{ready.error()};
   const auto reply = line_->call(wire::control_header(code), payload,
                                  client::deadline::after(options_.request_timeout));
   if (reply)
-    return site_answer_of(*reply);
+    return payload_of_reply(*reply);
   line_.reset();
   return tl::unexpected{reply.error()};
 }
 
-void own_site::call_all(wire::command code, std::size_t count,
-                        const std::function<std::vector<std::byte>(std::size_t)>& payload_of,
-                        const reply_taker& take) {
+void local_target::call_all(wire::command code, std::size_t count,
+                            const std::function<std::vector<std::byte>(std::size_t)>& payload_of,
+                            const reply_taker& take) {
   // This number of small requests fits into the socket's buffer, so a post never waits for a
   // receive.
   constexpr std::size_t in_flight_max = 128;
@@ -159,7 +160,7 @@ void own_site::call_all(wire::command code, std::size_t count,
     if (posted < count && posted - taken < in_flight_max) {
       ready = line_->post(wire::control_header(code), payload_of(posted++), until);
     } else if (const auto reply = line_->receive(until)) {
-      take(taken++, site_answer_of(*reply));
+      take(taken++, payload_of_reply(*reply));
     } else {
       ready = tl::unexpected{reply.error()};
     }
@@ -172,17 +173,18 @@ void own_site::call_all(wire::command code, std::size_t count,
 
 // -- the leader of __meta ----------------------------------------------------------------------
 
-cluster::mirror_result<wire::mirror_updated> own_site::update(const wire::mirror_update& changes) {
+cluster::mirror::call_result<wire::mirror_updated>
+local_target::update(const wire::mirror_update& changes) {
   wire::mirror_updated all;
   std::set<std::string> refused;
   for (auto& part : split_update(changes)) {
     // An earlier part may have had the row on which a deletion or a shape depends.
     std::erase_if(part.replaced, [&](const std::string& name) { return refused.contains(name); });
     std::erase_if(part.shapes, [&](const auto& shape) { return refused.contains(shape.name); });
-    auto answer = site_decoded<wire::mirror_updated>(
+    auto answer = decoded_reply<wire::mirror_updated>(
         call(wire::command::update_mirror, wire::encode_mirror_call(part)));
     if (!answer)
-      return site_failure(answer.error());
+      return target_failure(answer.error());
     for (auto& note : answer->refused) {
       refused.insert(note.subject);
       all.refused.push_back(std::move(note));
@@ -193,19 +195,19 @@ cluster::mirror_result<wire::mirror_updated> own_site::update(const wire::mirror
   return all;
 }
 
-cluster::mirror_result<> own_site::report(const wire::mirror_report& report) {
+cluster::mirror::call_result<> local_target::report(const wire::mirror_report& report) {
   for (const auto& part : split_report(report))
     if (const auto answer = call(wire::command::report_mirror, wire::encode_mirror_call(part));
         !answer)
-      return site_failure(answer.error());
+      return target_failure(answer.error());
   return {};
 }
 
-cluster::mirror_result<std::vector<wire::mirror_progress>>
-own_site::progress(const std::string& topic) {
+cluster::mirror::call_result<std::vector<wire::mirror_progress>>
+local_target::progress(const std::string& topic) {
   auto list = client::describe_mirrors(admin_, {.topics = {topic}, .partitions = true});
   if (!list)
-    return site_failure(list.error());
+    return target_failure(list.error());
   for (auto& each : list->topics)
     if (each.row.name == topic)
       return std::move(each.partitions);
@@ -215,14 +217,14 @@ own_site::progress(const std::string& topic) {
 // -- logs --------------------------------------------------------------------------------------
 
 std::vector<result<wire::mirror_log_state>>
-own_site::ask_logs(std::span<const wire::mirror_log_request> requests) {
+local_target::ask_logs(std::span<const wire::mirror_log_request> requests) {
   std::vector<result<wire::mirror_log_state>> states;
   states.reserve(requests.size());
   call_all(
       wire::command::mirror_log, requests.size(),
       [&](std::size_t at) { return wire::encode_mirror_call(requests[at]); },
       [&](std::size_t, const client::outcome<byte_view>& answer) {
-        if (auto state = site_decoded<wire::mirror_log_state>(answer))
+        if (auto state = decoded_reply<wire::mirror_log_state>(answer))
           states.emplace_back(*std::move(state));
         else
           states.emplace_back(fail(state.error().code));
@@ -230,14 +232,15 @@ own_site::ask_logs(std::span<const wire::mirror_log_request> requests) {
   return states;
 }
 
-std::vector<result<cluster::site_extent>> own_site::extents(std::span<const log_id> logs) {
+std::vector<result<cluster::mirror::target_extent>>
+local_target::extents(std::span<const log_id> logs) {
   // The stable ends are read first, so that none lies above its log's end.
   const auto stable = admin_.extents(logs);
   const auto whole = stable ? admin_.uncommitted_extents(logs) : stable;
   const auto number = [](const wire::offset_lookup_reply& place) {
     return static_cast<std::int64_t>(place.first_record.value);
   };
-  std::vector<result<cluster::site_extent>> all;
+  std::vector<result<cluster::mirror::target_extent>> all;
   all.reserve(logs.size());
   for (std::size_t at = 0; at < logs.size(); ++at) {
     if (!whole) {
@@ -247,17 +250,17 @@ std::vector<result<cluster::site_extent>> own_site::extents(std::span<const log_
     const auto& lower = (*stable)[at];
     const auto& upper = (*whole)[at];
     if (lower && upper)
-      all.emplace_back(cluster::site_extent{number(upper->first),
-                                            std::max(number(upper->first), number(lower->last)),
-                                            number(upper->last)});
+      all.emplace_back(cluster::mirror::target_extent{
+          number(upper->first), std::max(number(upper->first), number(lower->last)),
+          number(upper->last)});
     else
       all.emplace_back(fail(lower ? upper.error().code : lower.error().code));
   }
   return all;
 }
 
-client::outcome<wire::batches_view> own_site::fetch(log_id log, byte_offset start,
-                                                    std::uint32_t bytes, bool stable) {
+client::outcome<wire::batches_view> local_target::fetch(log_id log, byte_offset start,
+                                                        std::uint32_t bytes, bool stable) {
   const auto asked = wire::encode(wire::fetch_batches_request{.log = log,
                                                               .start = start,
                                                               .max_bytes = bytes,
@@ -269,42 +272,42 @@ client::outcome<wire::batches_view> own_site::fetch(log_id log, byte_offset star
       &wire::batches_view::decode);
 }
 
-cluster::mirror_result<std::vector<cluster::site_batch>>
-own_site::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable) {
+cluster::mirror::call_result<std::vector<cluster::mirror::target_batch>>
+local_target::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable) {
   const auto place =
       admin_.uncommitted_lookup(log, wire::lookup_kind::record, static_cast<std::uint64_t>(offset));
   if (!place)
-    return site_failure(place.error());
+    return target_failure(place.error());
   auto seen = fetch(log, place->offset, bytes, stable);
   if (!seen)
-    return site_failure(seen.error());
-  std::vector<cluster::site_batch> batches;
+    return target_failure(seen.error());
+  std::vector<cluster::mirror::target_batch> batches;
   while (const auto batch = seen->next())
-    batches.push_back(site_batch_of(*batch));
-  if (!stable || std::ranges::none_of(batches, site_batch_is_blank))
+    batches.push_back(target_batch_of(*batch));
+  if (!stable || std::ranges::none_of(batches, is_blank_batch))
     return batches;
 
   // A committed read shows an aborted batch as a blank one. An uncommitted read has its records.
   auto stored = fetch(log, place->offset, bytes, false);
   if (!stored)
-    return site_failure(stored.error());
+    return target_failure(stored.error());
   std::size_t compared = 0;
   for (; compared < batches.size(); ++compared) {
     auto& batch = batches[compared];
     const auto same = stored->next();
     if (!same || same->entry.first_record.value != static_cast<std::uint64_t>(batch.from))
       break;
-    if (site_batch_is_blank(batch)) {
-      batch = site_batch_of(*same);
-      batch.aborted = !site_batch_is_blank(batch);
+    if (is_blank_batch(batch)) {
+      batch = target_batch_of(*same);
+      batch.aborted = !is_blank_batch(batch);
     }
   }
   if (compared == 0)
-    return site_failure({.code = errc::throttled,
-                         .retriable = true,
-                         .node = {},
-                         .topic = {},
-                         .sentence = "the log was compacted while it was read"});
+    return target_failure({.code = errc::throttled,
+                           .retriable = true,
+                           .node = {},
+                           .topic = {},
+                           .sentence = "the log was compacted while it was read"});
   batches.resize(compared);
   return batches;
 }
@@ -312,23 +315,23 @@ own_site::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable
 // A cut-over reads the last batch of each log while producers wait, so one request asks for many
 // logs. A reply always has room for one batch, and a round that brings no more than that is poor.
 // After a few poor rounds each remaining log gets read(), which also retries and names a failure.
-cluster::mirror_results<std::vector<cluster::site_batch>>
-own_site::read_heads(std::span<const cluster::site_place> places) {
+cluster::mirror::call_results<std::vector<cluster::mirror::target_batch>>
+local_target::read_heads(std::span<const cluster::mirror::target_place> places) {
   constexpr int poor_rounds_max = 3;
   constexpr std::size_t logs_per_round = 1'024;
-  cluster::mirror_results<std::vector<cluster::site_batch>> heads(places.size());
+  cluster::mirror::call_results<std::vector<cluster::mirror::target_batch>> heads(places.size());
   std::vector<std::size_t> unread(places.size());
   std::iota(unread.begin(), unread.end(), std::size_t{0});
   for (int poor_rounds = 0; unread.size() > 1 && poor_rounds < poor_rounds_max;) {
-    site_fetch_heads(
-        admin_, places,
-        std::span<const std::size_t>{unread}.first(std::min(unread.size(), logs_per_round)), heads);
+    fetch_heads(admin_, places,
+                std::span<const std::size_t>{unread}.first(std::min(unread.size(), logs_per_round)),
+                heads);
     if (std::erase_if(unread, [&](std::size_t at) { return !heads[at]->empty(); }) <= 1)
       ++poor_rounds;
   }
 
   // A read that fails may have taken its whole time limit, so the remaining logs share its failure.
-  wire::mirror_trouble failed;
+  wire::mirror_error failed;
   for (const auto at : unread) {
     if (failed.is_set()) {
       heads[at] = tl::unexpected{failed};
@@ -336,7 +339,7 @@ own_site::read_heads(std::span<const cluster::site_place> places) {
     }
     heads[at] = read(places[at].log, places[at].offset, 1, false);
     if (heads[at])
-      site_keep_head(*heads[at]);
+      keep_only_head(*heads[at]);
     else
       failed = heads[at].error();
   }
@@ -344,10 +347,10 @@ own_site::read_heads(std::span<const cluster::site_place> places) {
 }
 
 // Returns the record at which a consumer of LWP goes on that has committed only bytes.
-cluster::mirror_result<std::int64_t> own_site::record_at(log_id log, byte_offset offset) {
+cluster::mirror::call_result<std::int64_t> local_target::record_at(log_id log, byte_offset offset) {
   auto batches = fetch(log, offset, 1, false);
   if (!batches && batches.error().code != errc::offset_out_of_range)
-    return site_failure(batches.error());
+    return target_failure(batches.error());
   if (const auto batch = batches ? batches->next() : std::nullopt) {
     auto record = batch->entry.first_record.value;
     if (!batch->entry.record_batch && offset > batch->entry.offset)
@@ -357,25 +360,25 @@ cluster::mirror_result<std::int64_t> own_site::record_at(log_id log, byte_offset
   }
   const auto end = admin_.uncommitted_lookup(log, wire::lookup_kind::latest);
   if (!end)
-    return site_failure(end.error());
+    return target_failure(end.error());
   return static_cast<std::int64_t>(end->first_record.value);
 }
 
 // -- groups and transactions -------------------------------------------------------------------
 
-cluster::mirror_result<wire::mirror_groups_state>
-own_site::change_groups(const std::string& link,
-                        std::span<const wire::mirror_group_change> changes) {
+cluster::mirror::call_result<wire::mirror_groups_state>
+local_target::change_groups(const std::string& link,
+                            std::span<const wire::mirror_group_change> changes) {
   wire::mirror_groups_state all;
   const auto logs = static_cast<std::uint32_t>(view_.duties()->group_logs.size());
   if (logs == 0 && changes.empty())
     return all;
   // Without logs, the coordinator refuses the changes and has the logs created.
   for (const auto& request : split_group_changes(link, changes, std::max(logs, 1U))) {
-    const auto answer = site_decoded<wire::mirror_groups_state>(
+    const auto answer = decoded_reply<wire::mirror_groups_state>(
         call(wire::command::mirror_groups, wire::encode_mirror_call(request)));
     if (!answer)
-      return site_failure(answer.error());
+      return target_failure(answer.error());
     all.own.insert(all.own.end(), answer->own.begin(), answer->own.end());
     all.wanted.insert(all.wanted.end(), answer->wanted.begin(), answer->wanted.end());
   }
@@ -386,13 +389,13 @@ own_site::change_groups(const std::string& link,
   return all;
 }
 
-cluster::mirror_result<std::vector<wire::mirror_offset>>
-own_site::group_offsets_in(std::span<const std::string> topics) {
+cluster::mirror::call_result<std::vector<wire::mirror_offset>>
+local_target::group_offsets_in(std::span<const std::string> topics) {
   if (topics.empty())
     return std::vector<wire::mirror_offset>{};
   const auto groups = client::groups{options_}.list();
   if (!groups)
-    return site_failure(groups.error());
+    return target_failure(groups.error());
   std::vector<std::pair<std::string, wire::group_partition_info>> found;
   std::optional<client::failure> failed;
   call_all(
@@ -412,12 +415,12 @@ own_site::group_offsets_in(std::span<const std::string> topics) {
         }
       });
   if (failed)
-    return site_failure(*failed);
+    return target_failure(*failed);
   std::vector<wire::mirror_offset> offsets;
   offsets.reserve(found.size());
   for (const auto& [group, each] : found) {
     const auto record = each.committed_record
-                            ? cluster::mirror_result<std::int64_t>{static_cast<std::int64_t>(
+                            ? cluster::mirror::call_result<std::int64_t>{static_cast<std::int64_t>(
                                   each.committed_record->value)}
                             : record_at(each.log, *each.committed);
     if (!record)
@@ -427,36 +430,36 @@ own_site::group_offsets_in(std::span<const std::string> topics) {
   return offsets;
 }
 
-cluster::mirror_result<>
-own_site::import_transactions(std::span<const wire::imported_transaction> transactions) {
+cluster::mirror::call_result<>
+local_target::import_transactions(std::span<const wire::imported_transaction> transactions) {
   std::vector<wire::imported_transaction> usable;
   for (auto each : transactions) {
     each.id = kafka::stored_transactional_id(each.id);
     if (wire::valid_group_name(each.id)) // No producer can use another id in this cluster.
       usable.push_back(std::move(each));
   }
-  cluster::mirror_result<> done;
+  cluster::mirror::call_result<> done;
   call_all(
       wire::command::import_transaction, usable.size(),
       [&](std::size_t at) { return wire::encode_mirror_call(usable[at]); },
       [&](std::size_t, const client::outcome<byte_view>& answer) {
         if (!answer && done)
-          done = site_failure(answer.error());
+          done = target_failure(answer.error());
       });
   return done;
 }
 
 // -- ACLs --------------------------------------------------------------------------------------
 
-cluster::mirror_result<std::vector<wire::acl>> own_site::acls() {
+cluster::mirror::call_result<std::vector<wire::acl>> local_target::acls() {
   auto stored = admin_.describe_acls();
   if (!stored)
-    return site_failure(stored.error());
+    return target_failure(stored.error());
   return *std::move(stored);
 }
 
-cluster::mirror_result<> own_site::change_acls(std::span<const wire::acl> added,
-                                               std::span<const wire::acl> removed) {
+cluster::mirror::call_result<> local_target::change_acls(std::span<const wire::acl> added,
+                                                         std::span<const wire::acl> removed) {
   // Each DENY is added first and removed last, so no client has a right between two changes that
   // it has neither before nor after them.
   for (const auto& [adds, permission] :
@@ -472,10 +475,10 @@ cluster::mirror_result<> own_site::change_acls(std::span<const wire::acl> added,
           adds ? admin_.change_access(wire::added_acls{{batch.begin(), batch.end()}})
                : admin_.change_access(wire::removed_acls{{batch.begin(), batch.end()}});
       if (!done)
-        return site_failure(done.error());
+        return target_failure(done.error());
     }
   }
   return {};
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -1,4 +1,4 @@
-#include "cluster/mirror/fetch_course.hpp"
+#include "cluster/mirror/fetcher.hpp"
 
 #include <optional>
 
@@ -7,28 +7,28 @@
 #include "tests/cluster/mirror/copy_scene.hpp"
 #include "wire/kafka/marker_batch.hpp"
 
-namespace lance::cluster::fetch_stories {
+namespace lance::cluster::mirror::fetch_stories {
 
 using wire::mirror_cause;
 using wire::mirror_state;
 
 struct story {
   copy_scene::source there;
-  copy_scene::site here;
-  std::optional<fetch_course> course;
+  copy_scene::target here;
+  std::optional<fetcher> task;
 
   explicit story(const wire::mirror_link& link = {}) : here(link) { restart(); }
   void restart() {
     (void)there.finish_fetches(0);
-    course.emplace("old", there, here, source_fetch_limits{});
+    task.emplace("old", there, here, source_fetch_limits{});
   }
   void run(std::uint64_t seconds = 5) {
     for (auto steps = seconds * 20; steps > 0; --steps) {
-      course->step(0);
+      task->step(0);
       here.now_ns += 50 * ms_in_ns;
     }
   }
-  [[nodiscard]] fetched_log first() const { return course->logs().at(0); }
+  [[nodiscard]] fetched_log first() const { return task->logs().at(0); }
 };
 
 TEST_CASE("fetch_course: copies each batch once, also across a restart") {
@@ -91,7 +91,7 @@ TEST_CASE("fetch_course: stores the gap when retention has overtaken the copy") 
   REQUIRE(row.gaps.size() == 1);
   CHECK(row.gaps[0].from == 3);
   CHECK(row.gaps[0].to == 10);
-  CHECK(the.course->totals().gap_offsets == 7);
+  CHECK(the.task->totals().gap_offsets == 7);
   CHECK(the.here.logs[0].was_overtaken);
   CHECK(the.here.logs[0].end == 12);
 }
@@ -112,7 +112,7 @@ TEST_CASE("fetch_course: stops a topic that the source has truncated and written
   the.run();
   const auto row = the.here.row();
   CHECK(row.state == mirror_state::stopped);
-  CHECK(row.trouble.cause == mirror_cause::truncated);
+  CHECK(row.error.cause == mirror_cause::truncated);
   CHECK(row.partitions.at(0).parted == 3);
   CHECK(the.here.logs[0].end == 6);
 }
@@ -124,9 +124,9 @@ TEST_CASE("fetch_course: a wrong checksum stops the topic behind the intact batc
   log.write(1);
   log.batches.back().back() ^= std::byte{1};
   the.run();
-  CHECK(the.here.row().trouble.cause == mirror_cause::corrupt_batch);
+  CHECK(the.here.row().error.cause == mirror_cause::corrupt_batch);
   CHECK(the.here.logs[0].end == 1);
-  CHECK(the.course->take_events().size() == 1);
+  CHECK(the.task->take_events().size() == 1);
 }
 
 TEST_CASE("fetch_course: a partition whose answers are malformed stops its topic") {
@@ -135,7 +135,7 @@ TEST_CASE("fetch_course: a partition whose answers are malformed stops its topic
   the.there.logs[1].garbles = true;
   the.run();
   CHECK(the.here.row().state == mirror_state::stopped);
-  CHECK(the.here.row().trouble.cause == mirror_cause::bad_answer);
+  CHECK(the.here.row().error.cause == mirror_cause::bad_answer);
 }
 
 TEST_CASE("fetch_course: a source that garbles all answers only pauses the copy") {
@@ -145,7 +145,7 @@ TEST_CASE("fetch_course: a source that garbles all answers only pauses the copy"
   the.there.away_cause = mirror_cause::bad_answer;
   the.there.logs[0].write(3);
   the.run(60);
-  CHECK(the.first().progress.trouble.cause == mirror_cause::bad_answer);
+  CHECK(the.first().progress.error.cause == mirror_cause::bad_answer);
   the.there.is_away = false;
   the.run();
   CHECK(the.here.row().state == mirror_state::following);
@@ -161,13 +161,13 @@ TEST_CASE("fetch_course: a gap of compaction stops only a copy that was too long
   the.run();
   the.there.is_away = true;
   the.run(is_late ? 70 : 10);
-  CHECK(the.first().progress.trouble.cause == mirror_cause::unreachable);
+  CHECK(the.first().progress.error.cause == mirror_cause::unreachable);
   CHECK_FALSE(the.first().is_fetching);
   log.end += 5;
   log.write(1);
   the.there.is_away = false;
   the.run(10);
-  CHECK(the.here.row().trouble.cause ==
+  CHECK(the.here.row().error.cause ==
         (is_late ? mirror_cause::compaction_overtook : mirror_cause::none));
   CHECK(the.here.logs[0].end == (is_late ? 1 : 7));
 }
@@ -193,7 +193,7 @@ TEST_CASE("fetch_course: a new leader knows by the last batch that a gap of comp
   log.end += 5;
   log.write(1);
   the.run();
-  CHECK(the.here.row().trouble.cause ==
+  CHECK(the.here.row().error.cause ==
         (is_young ? mirror_cause::none : mirror_cause::compaction_overtook));
 }
 
@@ -241,7 +241,7 @@ TEST_CASE("fetch_course: a partition that fails does not hold up another one") {
   the.there.logs[0].error = 29;
   the.there.logs[1].write(2);
   the.run();
-  CHECK(the.first().progress.trouble.cause == mirror_cause::not_authorized);
+  CHECK(the.first().progress.error.cause == mirror_cause::not_authorized);
   CHECK(the.here.logs[1].end == 2);
 }
 
@@ -252,7 +252,7 @@ TEST_CASE("fetch_course: pauses while the disk is short") {
   the.run(1);
   the.there.logs[0].write(1);
   the.run();
-  CHECK(the.first().progress.trouble.cause == mirror_cause::disk_full);
+  CHECK(the.first().progress.error.cause == mirror_cause::disk_full);
   CHECK(the.here.logs[0].end == 0);
   the.here.is_full = false;
   the.run();
@@ -270,4 +270,4 @@ TEST_CASE("fetch_course: waits until the rate has paid for the previous answer")
   CHECK(the.here.logs[0].end == 6);
 }
 
-} // namespace lance::cluster::fetch_stories
+} // namespace lance::cluster::mirror::fetch_stories

@@ -1,7 +1,8 @@
-// The courses of a link reach their own cluster through this interface. Its forms are a connection
+// The tasks of a link reach their own cluster through this interface. Its forms are a connection
 // to the node itself and the simulator's nodes.
 //
-// One thread owns a site. Calls block for a bounded time. A call that fails may have taken effect.
+// One thread owns a target. Calls block for a bounded time. A call that fails may have taken
+// effect.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +13,11 @@
 #include <vector>
 
 #include "cluster/mirror/mirror_frames.hpp"
-#include "cluster/mirror/mirror_source.hpp"
 #include "cluster/mirror/mirrors.hpp"
+#include "cluster/mirror/source_cluster.hpp"
 #include "wire/mirror_calls.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 struct mirrored_topic {
   topic_id id{};
@@ -34,36 +35,36 @@ struct mirror_tables {
   std::uint32_t formats = 0; ///< Format level of the cluster.
 };
 
-struct site_appended {
+struct target_appended {
   log_id log{};
   std::int64_t end = 0; ///< The frames of one append() end here.
   result<> outcome{};   ///< Success means committed. After an error the log's end is unknown.
 };
 
 /// The log has stored this batch at these offsets, which include a gap before the batch.
-struct site_batch {
+struct target_batch {
   std::int64_t from = 0;
   std::int64_t end = 0;
   bool aborted = false;
-  bool record_batch = true; ///< Otherwise the site has converted records of LWP into `bytes`.
+  bool record_batch = true; ///< Otherwise the target has converted records of LWP into `bytes`.
   /// The record batch has its base offset. Its leader epoch is the stored one, so that of a copied
   /// batch is the source's.
   std::vector<std::byte> bytes{};
   std::int64_t appended_ms = 0; ///< The leader appended the batch at this time, if it is not 0.
 };
-struct site_place {
+struct target_place {
   log_id log{};
   std::int64_t offset = 0;
 };
-struct site_extent {
+struct target_extent {
   std::int64_t start = 0;
   std::int64_t stable = 0;
   std::int64_t end = 0;
 };
 
-class mirror_site {
+class target_cluster {
  public:
-  virtual ~mirror_site() = default;
+  virtual ~target_cluster() = default;
 
   [[nodiscard]] virtual node_id self() const noexcept = 0;
   [[nodiscard]] virtual std::uint64_t steady_ns() const noexcept = 0;
@@ -76,31 +77,32 @@ class mirror_site {
   [[nodiscard]] virtual bool disk_is_short() = 0;
 
   /// Sends UpdateMirror, in several requests if it is large.
-  [[nodiscard]] virtual mirror_result<wire::mirror_updated>
+  [[nodiscard]] virtual call_result<wire::mirror_updated>
   update(const wire::mirror_update& changes) = 0;
-  [[nodiscard]] virtual mirror_result<> report(const wire::mirror_report& report) = 0;
+  [[nodiscard]] virtual call_result<> report(const wire::mirror_report& report) = 0;
   /// Returns what the leader of `__meta` knows of each partition of the topic.
-  [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_progress>>
+  [[nodiscard]] virtual call_result<std::vector<wire::mirror_progress>>
   progress(const std::string& topic) = 0;
 
-  /// Sends the requests without waiting for each other's answers.
+  /// Sends the requests without waiting for each other's responses.
   [[nodiscard]] virtual std::vector<result<wire::mirror_log_state>>
   ask_logs(std::span<const wire::mirror_log_request> requests) = 0;
   /// Sends or copies the frames, and does not wait for their commit.
   virtual void append(log_id log, std::span<const mirror_frame> frames) = 0;
   /// Returns one element for each append() that has ended, in the order of each log. Waits for the
   /// first one at most `wait_ns`.
-  [[nodiscard]] virtual std::vector<site_appended> appended(std::uint64_t wait_ns) = 0;
-  [[nodiscard]] virtual std::vector<result<site_extent>> extents(std::span<const log_id> logs) = 0;
+  [[nodiscard]] virtual std::vector<target_appended> appended(std::uint64_t wait_ns) = 0;
+  [[nodiscard]] virtual std::vector<result<target_extent>>
+  extents(std::span<const log_id> logs) = 0;
   /// Reads about `bytes` from the batch that has `offset`, with markers and aborted batches. With
   /// `stable` the read ends at the stable end, and only then `aborted` is set.
-  [[nodiscard]] virtual mirror_result<std::vector<site_batch>>
+  [[nodiscard]] virtual call_result<std::vector<target_batch>>
   read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable) = 0;
-  /// Returns for each place a list that begins as that of an uncommitted read() does. A real site
+  /// Returns for each place a list that begins as that of an uncommitted read() does. A real target
   /// asks for many logs in one request, and keeps only the head of each first batch.
-  [[nodiscard]] virtual mirror_results<std::vector<site_batch>>
-  read_heads(std::span<const site_place> places) {
-    mirror_results<std::vector<site_batch>> all;
+  [[nodiscard]] virtual call_results<std::vector<target_batch>>
+  read_heads(std::span<const target_place> places) {
+    call_results<std::vector<target_batch>> all;
     all.reserve(places.size());
     for (const auto& each : places)
       all.push_back(read(each.log, each.offset, 1, false));
@@ -108,15 +110,15 @@ class mirror_site {
   }
 
   /// Sends each change to its group's coordinator, asks every other coordinator for its wanted
-  /// groups, and joins the answers.
-  [[nodiscard]] virtual mirror_result<wire::mirror_groups_state>
+  /// groups, and joins the responses.
+  [[nodiscard]] virtual call_result<wire::mirror_groups_state>
   change_groups(const std::string& link, std::span<const wire::mirror_group_change> changes) = 0;
   /// Returns the offsets of all groups in this topic.
-  [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_offset>>
+  [[nodiscard]] virtual call_result<std::vector<wire::mirror_offset>>
   group_offsets(const std::string& topic) = 0;
-  /// Returns the offsets of all groups in several topics, which ascend. A real site reads each
+  /// Returns the offsets of all groups in several topics, which ascend. A real target reads each
   /// group only once.
-  [[nodiscard]] virtual mirror_result<std::vector<wire::mirror_offset>>
+  [[nodiscard]] virtual call_result<std::vector<wire::mirror_offset>>
   group_offsets_in(std::span<const std::string> topics) {
     std::vector<wire::mirror_offset> all;
     for (const auto& topic : topics) {
@@ -128,12 +130,12 @@ class mirror_site {
     return all;
   }
   /// Shortens long ids, and returns when all are stored.
-  [[nodiscard]] virtual mirror_result<>
+  [[nodiscard]] virtual call_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) = 0;
 
-  [[nodiscard]] virtual mirror_result<std::vector<wire::acl>> acls() = 0;
-  [[nodiscard]] virtual mirror_result<> change_acls(std::span<const wire::acl> added,
-                                                    std::span<const wire::acl> removed) = 0;
+  [[nodiscard]] virtual call_result<std::vector<wire::acl>> acls() = 0;
+  [[nodiscard]] virtual call_result<> change_acls(std::span<const wire::acl> added,
+                                                  std::span<const wire::acl> removed) = 0;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

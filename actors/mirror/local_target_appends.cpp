@@ -1,13 +1,14 @@
-#include "actors/mirror/own_site_appends.hpp"
+#include "actors/mirror/local_target_appends.hpp"
 
 #include <algorithm>
 #include <utility>
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 using client::deadline;
 
-void own_site_appends::append(log_id log, std::span<const cluster::mirror_frame> frames) {
+void local_target_appends::append(log_id log,
+                                  std::span<const cluster::mirror::mirror_frame> frames) {
   constexpr std::size_t gathered_bytes = 64 * KiB;
   auto& to = lines_[log.value % lines_.size()];
   if (frames.empty())
@@ -42,7 +43,7 @@ void own_site_appends::append(log_id log, std::span<const cluster::mirror_frame>
 }
 
 // The node stops reading a connection whose replies are not taken, so a blocked send receives.
-void own_site_appends::send(line& to, byte_view more) {
+void local_target_appends::send(line& to, byte_view more) {
   byte_view first{to.unsent};
   while (!first.empty() || !more.empty()) {
     const std::array parts{first, more};
@@ -63,7 +64,7 @@ void own_site_appends::send(line& to, byte_view more) {
   to.unsent.clear();
 }
 
-void own_site_appends::receive(line& from) {
+void local_target_appends::receive(line& from) {
   while (!from.open.empty()) {
     const auto reply = from.channel->try_receive();
     if (!reply)
@@ -86,13 +87,14 @@ void own_site_appends::receive(line& from) {
   }
 }
 
-void own_site_appends::fail(line& broken, errc code) {
+void local_target_appends::fail(line& broken, errc code) {
   for (const auto& each : broken.open)
     ended_.push_back({each.result.log, each.result.end, lance::fail(code)});
   broken = {};
 }
 
-std::vector<cluster::site_appended> own_site_appends::appended(std::uint64_t wait_ns) {
+std::vector<cluster::mirror::target_appended>
+local_target_appends::appended(std::uint64_t wait_ns) {
   const auto until = deadline::at_ns(deadline::now_ns() + wait_ns);
   while (true) {
     std::vector<client::transport*> waiting;
@@ -109,4 +111,4 @@ std::vector<cluster::site_appended> own_site_appends::appended(std::uint64_t wai
   }
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

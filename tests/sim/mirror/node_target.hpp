@@ -1,4 +1,4 @@
-// Each course has this connection to the simulated cluster. A request or its answer may be lost.
+// Each task has this connection to the simulated cluster. A request or its answer may be lost.
 #pragma once
 
 #include <vector>
@@ -7,14 +7,14 @@
 
 namespace lance::sim::mirror {
 
-class node_site final : public cluster::mirror_site {
+class node_target final : public cluster::mirror::target_cluster {
  public:
   template <class T = void>
-  using one = cluster::mirror_result<T>;
+  using one = cluster::mirror::call_result<T>;
 
-  /// All calls fail once `is_alive` is false. The arguments outlive the site.
-  node_site(environment& world, model_cluster& home, std::size_t node, const bool& is_alive,
-            bool is_takeover)
+  /// All calls fail once `is_alive` is false. The arguments outlive the target.
+  node_target(environment& world, model_cluster& home, std::size_t node, const bool& is_alive,
+              bool is_takeover)
       : world_(world), home_(home), node_(node), is_alive_(is_alive), is_takeover_(is_takeover) {}
 
   [[nodiscard]] bool has_appends() const noexcept { return !appends_.empty(); }
@@ -22,7 +22,7 @@ class node_site final : public cluster::mirror_site {
   node_id self() const noexcept override { return node_id{static_cast<std::uint16_t>(node_ + 1)}; }
   std::uint64_t steady_ns() const noexcept override { return world_.now_ns(); }
   std::int64_t wall_ms() const noexcept override { return world_.now_ms; }
-  std::shared_ptr<const cluster::mirror_tables> tables() override {
+  std::shared_ptr<const cluster::mirror::mirror_tables> tables() override {
     return home_.nodes[node_].tables;
   }
   std::vector<log_id> led_logs() override;
@@ -33,11 +33,12 @@ class node_site final : public cluster::mirror_site {
   one<std::vector<wire::mirror_progress>> progress(const std::string& topic) override;
   std::vector<result<wire::mirror_log_state>>
   ask_logs(std::span<const wire::mirror_log_request> requests) override;
-  void append(log_id log, std::span<const cluster::mirror_frame> frames) override;
-  std::vector<cluster::site_appended> appended(std::uint64_t wait_ns) override;
-  std::vector<result<cluster::site_extent>> extents(std::span<const log_id> logs) override;
-  one<std::vector<cluster::site_batch>> read(log_id log, std::int64_t offset, std::uint32_t bytes,
-                                             bool stable) override;
+  void append(log_id log, std::span<const cluster::mirror::mirror_frame> frames) override;
+  std::vector<cluster::mirror::target_appended> appended(std::uint64_t wait_ns) override;
+  std::vector<result<cluster::mirror::target_extent>>
+  extents(std::span<const log_id> logs) override;
+  one<std::vector<cluster::mirror::target_batch>> read(log_id log, std::int64_t offset,
+                                                       std::uint32_t bytes, bool stable) override;
   one<wire::mirror_groups_state>
   change_groups(const std::string& link,
                 std::span<const wire::mirror_group_change> changes) override;
@@ -49,7 +50,7 @@ class node_site final : public cluster::mirror_site {
  private:
   struct open_append {
     log_id log;
-    std::vector<cluster::mirror_frame> frames;
+    std::vector<cluster::mirror::mirror_frame> frames;
   };
 
   [[nodiscard]] bool gets_through();

@@ -1,10 +1,10 @@
-#include "actors/mirror/own_site_updates.hpp"
+#include "actors/mirror/local_target_updates.hpp"
 
 #include <catch2/catch.hpp>
 
 #include "actors/messages/group_logs.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 TEST_CASE("split_update: a large update becomes bounded requests with the rows last") {
   wire::mirror_update whole{.link = "old", .rows = {{.name = "orders"}}};
@@ -24,7 +24,7 @@ TEST_CASE("split_update: a large update becomes bounded requests with the rows l
 TEST_CASE("split_report: one topic with many long troubles fits into requests") {
   wire::mirror_report whole{.link = "old", .topics = {{.name = "orders", .revision = 7}}};
   whole.topics[0].partitions.assign(
-      1024, {.trouble = {wire::mirror_cause::unreachable, std::string(1024, 'x')}});
+      1024, {.error = {wire::mirror_cause::unreachable, std::string(1024, 'x')}});
   std::size_t partitions = 0;
   for (const auto& part : split_report(whole)) {
     CHECK(wire::encode_mirror_call(part).size() <= wire::mirror_call_bytes_max);
@@ -44,4 +44,4 @@ TEST_CASE("split_group_changes: asks every coordinator, and each change goes to 
     CHECK(each.changes.empty() == (each.log != log_of_group("billing", 4)));
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -1,4 +1,4 @@
-// This class answers AskMirror (67). Each question that needs the source gets a thread and
+// This class answers AskMirror (67). Each request that needs the source gets a thread and
 // connections of its own. Only the mirror actor calls the functions, and only the destructor
 // blocks.
 #pragma once
@@ -12,36 +12,36 @@
 #include "actors/messages/control_request.hpp"
 #include "actors/mirror/link_thread.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
-class link_questions {
+class link_requests {
  public:
   /// Any thread may call `reply`. The means outlive the object.
-  link_questions(const link_means& means, std::function<void(control_reply)> reply);
+  link_requests(const link_means& means, std::function<void(control_reply)> reply);
 
-  /// `asked.link` is the whole link. The question is answered once, or refused if the queue is
+  /// `asked.link` is the whole link. The request is answered once, or refused if the queue is
   /// full.
   void ask(const reply_address& from, wire::ask_mirror_request asked);
   void refuse(const reply_address& to, errc code, const std::string& sentence) const;
   void answer(const reply_address& to, byte_view payload) const;
-  /// Removes the threads that have ended, and starts the next questions.
+  /// Removes the threads that have ended, and starts the next requests.
   void advance();
-  /// Refuses the questions that wait, and stops the threads.
+  /// Refuses the requests that wait, and stops the threads.
   void stop();
   [[nodiscard]] bool is_idle() const noexcept;
 
  private:
-  struct question {
+  struct queued_request {
     reply_address from{};
     wire::ask_mirror_request asked{};
     std::uint64_t since_ns = 0;
   };
   struct queue {
-    std::deque<question> waiting;
+    std::deque<queued_request> waiting;
     std::vector<std::unique_ptr<link_thread>> threads;
   };
   void advance(queue& some);
-  void work_on(link_thread& thread, const question& what) const;
+  void work_on(link_thread& thread, const queued_request& what) const;
 
   const link_means& means_;
   const std::function<void(control_reply)> reply_;
@@ -49,4 +49,4 @@ class link_questions {
   queue of_operators_;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -1,6 +1,6 @@
-// The courses of a link reach its source through this interface. Its forms are a client of Kafka's
-// protocol and the simulator's model. No answer is trusted: a form bounds each length, returns only
-// what was asked for, and turns everything else into the cause `bad_answer`.
+// The tasks of a link reach its source through this interface. Its forms are a client of Kafka's
+// protocol and the simulator's model. No response is trusted: a form bounds each length, returns
+// only what was asked for, and turns everything else into the cause `bad_answer`.
 //
 // One thread owns a source. Calls block for a bounded time, and repeat nothing that writes.
 #pragma once
@@ -19,13 +19,13 @@
 #include "wire/mirror_rows.hpp"
 #include "wire/topic_settings.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 template <class T = void>
-using mirror_result = tl::expected<T, wire::mirror_trouble>;
+using call_result = tl::expected<T, wire::mirror_error>;
 /// The list has one result for each element of the request, in its order.
 template <class T>
-using mirror_results = std::vector<mirror_result<T>>;
+using call_results = std::vector<call_result<T>>;
 
 struct source_leader {
   std::int32_t broker = -1; ///< The partition has no leader if the id is negative.
@@ -35,7 +35,7 @@ struct source_topic {
   std::string name{};
   std::string uuid{};
   std::vector<source_leader> partitions{};
-  wire::mirror_trouble trouble{}; ///< With a trouble the other members may be empty.
+  wire::mirror_error error{}; ///< With an error the other members may be empty.
 };
 struct source_catalog {
   std::string cluster{};
@@ -85,7 +85,7 @@ struct source_fetch_limits {
 };
 struct source_fetched {
   std::int32_t broker = -1;
-  wire::mirror_trouble trouble{};
+  wire::mirror_error error{};
   bool reconnected = false; ///< The broker had a new connection, so the epochs need a check first.
   std::uint32_t throttle_ms = 0;
   std::vector<source_records> partitions{};
@@ -112,27 +112,26 @@ struct source_transaction {
   std::vector<std::string> topics{};
 };
 
-class mirror_source {
+class source_cluster {
  public:
-  virtual ~mirror_source() = default;
+  virtual ~source_cluster() = default;
 
   /// Asks for these topics, or for all without any. Creates none. Errors: other_cluster, if the
   /// link has the id of another cluster.
-  [[nodiscard]] virtual mirror_result<source_catalog>
+  [[nodiscard]] virtual call_result<source_catalog>
   catalog(std::span<const std::string> topics) = 0;
   /// Returns the effective settings, which include the broker's defaults.
-  [[nodiscard]] virtual mirror_results<wire::topic_settings>
+  [[nodiscard]] virtual call_results<wire::topic_settings>
   settings(std::span<const std::string> topics) = 0;
   /// Returns the bytes of one replica of each topic, with an estimate of its remote part.
-  [[nodiscard]] virtual mirror_results<std::uint64_t>
-  sizes(std::span<const std::string> topics) = 0;
+  [[nodiscard]] virtual call_results<std::uint64_t> sizes(std::span<const std::string> topics) = 0;
 
   /// For `time` the result is the first offset at or after `time_ms`, or the watermark.
-  [[nodiscard]] virtual mirror_results<std::int64_t>
+  [[nodiscard]] virtual call_results<std::int64_t>
   offsets(std::span<const source_partition> partitions, source_position which,
           std::int64_t time_ms) = 0;
   /// Asks OffsetForLeaderEpoch. The leader's current epoch ends at the true end of its log.
-  [[nodiscard]] virtual mirror_results<source_epoch_end>
+  [[nodiscard]] virtual call_results<source_epoch_end>
   epoch_ends(std::span<const source_epoch> epochs) = 0;
 
   /// Sends a Fetch to a broker that has none under way. Does not wait, not even for a connection.
@@ -154,28 +153,28 @@ class mirror_source {
 
   /// Returns the ACLs that this broker, or any for -1, knows. Errors: no_fence, without an
   /// authorizer.
-  [[nodiscard]] virtual mirror_result<std::vector<wire::acl>> acls(const wire::acl_filter& filter,
-                                                                   std::int32_t broker) = 0;
-  [[nodiscard]] virtual mirror_result<> create_acls(std::span<const wire::acl> acls) = 0;
-  [[nodiscard]] virtual mirror_result<> delete_acls(std::span<const wire::acl> acls) = 0;
+  [[nodiscard]] virtual call_result<std::vector<wire::acl>> acls(const wire::acl_filter& filter,
+                                                                 std::int32_t broker) = 0;
+  [[nodiscard]] virtual call_result<> create_acls(std::span<const wire::acl> acls) = 0;
+  [[nodiscard]] virtual call_result<> delete_acls(std::span<const wire::acl> acls) = 0;
 
-  [[nodiscard]] virtual mirror_results<std::vector<source_producer>>
+  [[nodiscard]] virtual call_results<std::vector<source_producer>>
   producers(std::span<const source_partition> partitions) = 0;
   /// Lists and describes all transactional ids that the credentials may see.
-  [[nodiscard]] virtual mirror_result<std::vector<source_transaction>> transactions() = 0;
+  [[nodiscard]] virtual call_result<std::vector<source_transaction>> transactions() = 0;
   /// Sends InitProducerId, which aborts the open transaction and fences its producer.
-  [[nodiscard]] virtual mirror_result<> abort_transaction(const std::string& id) = 0;
+  [[nodiscard]] virtual call_result<> abort_transaction(const std::string& id) = 0;
 
   /// Lists the consumer groups of all brokers, and fails if one broker does not answer.
-  [[nodiscard]] virtual mirror_result<std::vector<std::string>> groups() = 0;
+  [[nodiscard]] virtual call_result<std::vector<std::string>> groups() = 0;
   /// Counts the members under both of Kafka's protocols. An unknown group has none.
-  [[nodiscard]] virtual mirror_results<std::uint32_t>
+  [[nodiscard]] virtual call_results<std::uint32_t>
   members(std::span<const std::string> groups) = 0;
   /// Asks for stable offsets, so a group with offsets in an open transaction fails.
-  [[nodiscard]] virtual mirror_results<std::vector<wire::mirror_offset>>
+  [[nodiscard]] virtual call_results<std::vector<wire::mirror_offset>>
   group_offsets(std::span<const std::string> groups) = 0;
   /// All offsets belong to one group, which has to be empty.
-  [[nodiscard]] virtual mirror_result<> commit(std::span<const wire::mirror_offset> offsets) = 0;
+  [[nodiscard]] virtual call_result<> commit(std::span<const wire::mirror_offset> offsets) = 0;
 };
 
 /// Returns true if a cluster's id has the form of LANCE's. Kafka's ids have 22 characters.
@@ -192,4 +191,4 @@ class mirror_source {
           .permission = wire::acl_permission::deny};
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

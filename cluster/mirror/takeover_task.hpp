@@ -1,9 +1,9 @@
-// The course takes each topic of a link that is `sealing` through its steps, and watches the source
+// The task takes each topic of a link that is `sealing` through its steps, and watches the source
 // of own topics: it counts the offsets beyond the forks, and fences a source that returns after a
-// fail-over or has lost its fence. The course runs on the leader of `__meta`, and the rows have all
+// fail-over or has lost its fence. The task runs on the leader of `__meta`, and the rows have all
 // that a successor needs.
 //
-// The class decides, and acts only through its source and its site, which outlive it. One thread
+// The class decides, and acts only through its source and its target, which outlive it. One thread
 // owns all three.
 #pragma once
 
@@ -12,25 +12,25 @@
 #include <string>
 #include <vector>
 
-#include "cluster/mirror/mirror_site.hpp"
-#include "cluster/mirror/mirror_source.hpp"
+#include "cluster/mirror/source_cluster.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 /// A node runs fail-overs on a thread of their own, because a call to a lost source takes seconds.
 enum class takeover_part : std::uint8_t { all, failovers, with_source };
 
-class takeover_course {
+class takeover_task {
  public:
-  takeover_course(std::string link, mirror_source& source, mirror_site& site,
-                  takeover_part part = takeover_part::all);
-  ~takeover_course();
+  takeover_task(std::string link, source_cluster& source, target_cluster& target,
+                takeover_part part = takeover_part::all);
+  ~takeover_task();
 
   /// Advances all topics together, and returns the steady time of the next step. A fail-over comes
   /// first, and makes no call to the source.
   std::uint64_t step();
   [[nodiscard]] std::vector<wire::mirror_excess> excess() const;
-  /// Returns the topics whose fence the course has created since the previous call.
+  /// Returns the topics whose fence the task has created since the previous call.
   [[nodiscard]] std::vector<std::string> take_fenced();
 
  private:
@@ -38,4 +38,4 @@ class takeover_course {
   std::unique_ptr<state> state_;
 };
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

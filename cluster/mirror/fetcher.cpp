@@ -1,14 +1,14 @@
-#include "cluster/mirror/fetch_course.hpp"
+#include "cluster/mirror/fetcher.hpp"
 
 #include <algorithm>
 #include <map>
 #include <utility>
 
-#include "cluster/mirror/fetch_answers.hpp"
+#include "cluster/mirror/fetch_responses.hpp"
 #include "cluster/mirror/fetch_setup.hpp"
 #include "runtime/plant.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -18,7 +18,7 @@ constexpr std::size_t fetch_tails_per_step = 128;
 /// A broker whose partitions are all up to date rests for this time per partition. Every Fetch
 /// names all partitions, so fetching each small batch at once would take a core on both sides.
 constexpr std::uint64_t fetch_rest_ns = 50 * us_in_ns;
-/// The course cannot wait for the source and the site at once, and alternates at this interval.
+/// The fetcher cannot wait for the source and the target at once, and alternates at this interval.
 constexpr std::uint64_t fetch_poll_ns = 5 * ms_in_ns;
 constexpr std::uint64_t fetch_trim_ns = s_in_ns;
 /// The broker holds a Fetch only for this time while one of its partitions is left out for a
@@ -30,7 +30,7 @@ constexpr std::uint32_t fetch_short_wait_ms = 20;
 struct fetch_broker {
   /// The broker has answered the last Fetch. Until then it gets no request that blocks, but only a
   /// small Fetch whose records are dropped.
-  bool answers = false;
+  bool responds = false;
   std::optional<fetch_moment> sent; ///< A Fetch is under way.
   std::vector<log_id> asked;
   log_id first{}; ///< The next Fetch begins with this log.
@@ -42,7 +42,7 @@ struct fetch_outgoing {
   std::vector<mirror_frame> frames{};
 };
 
-struct fetch_course::state {
+struct fetcher::state {
   fetch_context with;
   source_fetch_limits limits;
   std::vector<log_id> led{};
@@ -58,7 +58,7 @@ struct fetch_course::state {
 
   template <class Test>
   [[nodiscard]] fetch_partitions due(Test test) const {
-    const auto now = with.site.steady_ns();
+    const auto now = with.target.steady_ns();
     fetch_partitions found;
     for (auto* part : wanted)
       if (part->is_due(now) && test(*part))
@@ -73,15 +73,15 @@ struct fetch_course::state {
   void start_fetches();
   void start_fetch(std::int32_t id, fetch_partitions parts, bool leaves_out);
   void take_failure(fetch_broker& broker, const fetch_partitions& asked,
-                    const wire::mirror_trouble& trouble);
+                    const wire::mirror_error& error);
   void take(const source_fetched& fetched, std::vector<fetch_outgoing>& outgoing);
   void take_appended(std::uint64_t wait_ns);
   [[nodiscard]] std::uint64_t time_to_wait(std::uint64_t most_ns) const;
 };
 
-void fetch_course::state::follow_tables() {
-  auto tables = with.site.tables();
-  auto now_led = with.site.led_logs();
+void fetcher::state::follow_tables() {
+  auto tables = with.target.tables();
+  auto now_led = with.target.led_logs();
   if (tables == with.tables && now_led == led)
     return;
   with.tables = std::move(tables);
@@ -118,7 +118,7 @@ void fetch_course::state::follow_tables() {
     rate_until_ns = 0;
 }
 
-void fetch_course::state::want(log_id log, const wire::mirror_topic& row, std::uint32_t partition) {
+void fetcher::state::want(log_id log, const wire::mirror_topic& row, std::uint32_t partition) {
   auto& part = partitions[log];
   if (part.shown.topic != row.name || part.epoch_base != row.epoch_base ||
       part.shown.progress.partition != partition) {
@@ -126,7 +126,7 @@ void fetch_course::state::want(log_id log, const wire::mirror_topic& row, std::u
     fresh.shown = {.log = log,
                    .topic = row.name,
                    .progress = {.partition = partition},
-                   .led_ns = with.site.steady_ns()};
+                   .led_ns = with.target.steady_ns()};
     fresh.epoch_base = row.epoch_base;
     fresh.appends = std::move(part.appends);
     for (auto& each : fresh.appends)
@@ -137,17 +137,17 @@ void fetch_course::state::want(log_id log, const wire::mirror_topic& row, std::u
   part.is_wanted = true;
 }
 
-void fetch_course::state::prepare() {
-  const auto now = with.site.steady_ns();
+void fetcher::state::prepare() {
+  const auto now = with.target.steady_ns();
   for (auto* part : wanted)
-    if (part->verdict && part->appends.empty() && part->pause.until_ns <= now)
+    if (part->failure && part->appends.empty() && part->pause.until_ns <= now)
       stop_fetched_topic(with, *part);
 
-  if (with.site.disk_is_short())
+  if (with.target.disk_is_short())
     for (auto* part : due([](const fetch_partition&) { return true; }))
-      with.pause(*part, {wire::mirror_cause::disk_full, "the disk of node " +
-                                                            std::to_string(with.site.self().value) +
-                                                            " has reached disk.warn"});
+      with.pause(*part, {wire::mirror_cause::disk_full,
+                         "the disk of node " + std::to_string(with.target.self().value) +
+                             " has reached disk.warn"});
 
   const auto closed =
       due([](const fetch_partition& part) { return !part.cursor && part.appends.empty(); });
@@ -168,15 +168,15 @@ void fetch_course::state::prepare() {
     if (part.is_checked || !part.leader || !part.cursor || !part.cursor->tail)
       return false;
     const auto broker = brokers.find(part.leader->broker);
-    return broker != brokers.end() && broker->second.answers;
+    return broker != brokers.end() && broker->second.responds;
   });
   if (!unchecked.empty())
     check_fetched_logs(with, unchecked);
 }
 
 // Deletes the records that the source has deleted.
-void fetch_course::state::trim() {
-  if (with.site.steady_ns() < trim_ns)
+void fetcher::state::trim() {
+  if (with.target.steady_ns() < trim_ns)
     return;
   const auto start_of = [](const fetch_partition& part) {
     return std::min(part.cursor->floor, part.shown.progress.end);
@@ -193,17 +193,17 @@ void fetch_course::state::trim() {
                         .verb = wire::mirror_log_verb::trim,
                         .in_term = part->cursor->in_term,
                         .offset = start_of(*part)});
-  const auto answers = with.site.ask_logs(requests);
+  const auto responses = with.target.ask_logs(requests);
   for (std::size_t i = 0; i < behind.size(); ++i)
-    if (answers[i])
+    if (responses[i])
       behind[i]->cursor->start = requests[i].offset;
     else
-      with.reopen(*behind[i], answers[i].error().code);
-  trim_ns = with.site.steady_ns() + fetch_trim_ns;
+      with.reopen(*behind[i], responses[i].error().code);
+  trim_ns = with.target.steady_ns() + fetch_trim_ns;
 }
 
-void fetch_course::state::start_fetches() {
-  const auto now = with.site.steady_ns();
+void fetcher::state::start_fetches() {
+  const auto now = with.target.steady_ns();
   if (now < rate_until_ns || append_bytes >= 4 * std::uint64_t{limits.bytes})
     return;
   struct candidates {
@@ -212,16 +212,16 @@ void fetch_course::state::start_fetches() {
   };
   std::map<std::int32_t, candidates> by_broker;
   for (auto* part : wanted) {
-    if (!part->leader || !part->cursor || part->verdict || part->asked_broker)
+    if (!part->leader || !part->cursor || part->failure || part->asked_broker)
       continue;
     const auto& broker = brokers[part->leader->broker];
     if (broker.sent || now < broker.pause.until_ns)
       continue;
     auto& found = by_broker[part->leader->broker];
-    if (part->is_due(now) && (part->is_checked || !broker.answers) &&
+    if (part->is_due(now) && (part->is_checked || !broker.responds) &&
         part->append_bytes < 2 * std::uint64_t{limits.bytes})
       found.parts.push_back(part);
-    else if (!part->shown.progress.trouble.is_set())
+    else if (!part->shown.progress.error.is_set())
       found.leaves_out = true;
   }
   for (auto& [id, found] : by_broker)
@@ -229,17 +229,17 @@ void fetch_course::state::start_fetches() {
       start_fetch(id, std::move(found.parts), found.leaves_out);
 }
 
-void fetch_course::state::start_fetch(std::int32_t id, fetch_partitions parts, bool leaves_out) {
+void fetcher::state::start_fetch(std::int32_t id, fetch_partitions parts, bool leaves_out) {
   auto& broker = brokers[id];
   auto asked = limits;
   std::ranges::rotate(parts, std::ranges::find_if(parts, [&](const fetch_partition* part) {
                         return part->shown.log >= broker.first;
                       }));
-  // A malformed answer does not say which partition caused it. Each suspect is fetched alone.
+  // A malformed response does not say which partition caused it. Each suspect is fetched alone.
   const auto suspect = std::ranges::find_if(
-      parts, [](const fetch_partition* part) { return part->bad_answers > 0; });
-  if (!broker.answers || suspect != parts.end()) {
-    auto* alone = broker.answers ? *suspect : parts.front();
+      parts, [](const fetch_partition* part) { return part->bad_responses > 0; });
+  if (!broker.responds || suspect != parts.end()) {
+    auto* alone = broker.responds ? *suspect : parts.front();
     parts.assign(1, alone);
     asked.wait_ms = 0;
   }
@@ -247,7 +247,7 @@ void fetch_course::state::start_fetch(std::int32_t id, fetch_partitions parts, b
     asked.wait_ms = std::min(asked.wait_ms, fetch_short_wait_ms);
   if (rate != 0)
     asked.bytes = static_cast<std::uint32_t>(std::min<std::uint64_t>(asked.bytes, rate / 4 + 1));
-  if (!broker.answers)
+  if (!broker.responds)
     asked.bytes = 1;
   asked.partition_bytes =
       std::min(asked.bytes, std::max(asked.partition_bytes,
@@ -260,29 +260,29 @@ void fetch_course::state::start_fetch(std::int32_t id, fetch_partitions parts, b
     broker.asked.push_back(part->shown.log);
     part->asked_broker = id;
   }
-  broker.sent = fetch_moment{with.site.steady_ns(), with.site.wall_ms()};
+  broker.sent = fetch_moment{with.target.steady_ns(), with.target.wall_ms()};
   with.source.start_fetch(id, from, asked);
 }
 
-void fetch_course::state::take_failure(fetch_broker& broker, const fetch_partitions& asked,
-                                       const wire::mirror_trouble& trouble) {
+void fetcher::state::take_failure(fetch_broker& broker, const fetch_partitions& asked,
+                                  const wire::mirror_error& error) {
   using wire::mirror_cause;
   const bool is_malformed =
-      trouble.cause == mirror_cause::bad_answer || trouble.cause == mirror_cause::batch_too_large;
-  // A connection that ends once is no trouble yet, because brokers close idle connections.
-  const bool is_first = broker.answers && trouble.cause == mirror_cause::unreachable;
-  broker.answers = is_malformed;
-  broker.pause.fail(with.site.steady_ns());
+      error.cause == mirror_cause::bad_answer || error.cause == mirror_cause::batch_too_large;
+  // A connection that ends once is no error yet, because brokers close idle connections.
+  const bool is_first = broker.responds && error.cause == mirror_cause::unreachable;
+  broker.responds = is_malformed;
+  broker.pause.fail(with.target.steady_ns());
   if (is_malformed) {
     for (auto* part : asked) {
-      // The next Fetch needs a valid answer to Metadata first. A source that garbles all answers
-      // thus pauses the copy, and does not stop one topic after the other.
+      // The next Fetch needs a valid response to Metadata first. A source that garbles all
+      // responses thus pauses the copy, and does not stop one topic after the other.
       part->leader.reset();
       part->is_checked = false;
       if (asked.size() == 1)
-        count_bad_answer(with, *part, trouble);
+        count_bad_response(with, *part, error);
       else
-        part->bad_answers = std::max(part->bad_answers, 1U);
+        part->bad_responses = std::max(part->bad_responses, 1U);
     }
     return;
   }
@@ -293,12 +293,11 @@ void fetch_course::state::take_failure(fetch_broker& broker, const fetch_partiti
     part->leader.reset();
     part->is_checked = false;
     if (!is_first)
-      part->shown.progress.trouble = trouble;
+      part->shown.progress.error = error;
   }
 }
 
-void fetch_course::state::take(const source_fetched& fetched,
-                               std::vector<fetch_outgoing>& outgoing) {
+void fetcher::state::take(const source_fetched& fetched, std::vector<fetch_outgoing>& outgoing) {
   auto& broker = brokers[fetched.broker];
   if (!broker.sent)
     return;
@@ -310,13 +309,13 @@ void fetch_course::state::take(const source_fetched& fetched,
       found->second.asked_broker.reset();
       asked.push_back(&found->second);
     }
-  if (fetched.trouble.is_set())
-    return take_failure(broker, asked, fetched.trouble);
+  if (fetched.error.is_set())
+    return take_failure(broker, asked, fetched.error);
 
   constexpr std::uint32_t throttle_ms_max = 60'000;
-  const auto now = with.site.steady_ns();
+  const auto now = with.target.steady_ns();
   broker.pause = {.until_ns = now + std::min(fetched.throttle_ms, throttle_ms_max) * ms_in_ns};
-  if (!std::exchange(broker.answers, true) || fetched.reconnected) {
+  if (!std::exchange(broker.responds, true) || fetched.reconnected) {
     find_oversized_batches(asked, fetched);
     // The address may have another cluster now, or a broker that has lost records.
     for (auto* part : wanted)
@@ -327,32 +326,32 @@ void fetch_course::state::take(const source_fetched& fetched,
     return;
   }
 
-  std::map<std::pair<std::string_view, std::uint32_t>, const source_records*> answers;
+  std::map<std::pair<std::string_view, std::uint32_t>, const source_records*> responses;
   for (const auto& each : fetched.partitions)
-    answers.try_emplace({each.asked.at.topic, each.asked.at.partition}, &each);
+    responses.try_emplace({each.asked.at.topic, each.asked.at.partition}, &each);
   std::uint64_t bytes = 0;
   bool lags = false;
   bool has_next = false;
   const auto earlier_appends = outgoing.size();
   for (auto* part : asked) {
-    const auto answer = answers.find({part->shown.topic, part->shown.progress.partition});
-    if (answer == answers.end() && fetched.throttle_ms > 0) {
+    const auto response = responses.find({part->shown.topic, part->shown.progress.partition});
+    if (response == responses.end() && fetched.throttle_ms > 0) {
       if (now - std::max(part->shown.complete_ns, part->shown.led_ns) > 10 * s_in_ns)
-        part->shown.progress.trouble = {wire::mirror_cause::throttled,
-                                        "a quota of the source delays the copy"};
+        part->shown.progress.error = {wire::mirror_cause::throttled,
+                                      "a quota of the source delays the copy"};
       continue;
     }
-    if (answer == answers.end()) {
-      with.retry(*part, trouble_of(*part, wire::mirror_cause::bad_answer,
-                                   "the source's answer to Fetch lacks the partition"));
+    if (response == responses.end()) {
+      with.retry(*part, error_of(*part, wire::mirror_cause::bad_answer,
+                                 "the source's answer to Fetch lacks the partition"));
       continue;
     }
-    bytes += answer->second->batches.size();
-    auto frames = take_fetch_answer(with, *part, *answer->second, sent);
+    bytes += response->second->batches.size();
+    auto frames = take_fetch_response(with, *part, *response->second, sent);
     const bool is_behind = part->cursor && part->cursor->next < part->shown.progress.source_end;
     lags = lags || is_behind;
     if (frames.empty()) {
-      // The next Fetch begins with the first partition for which this answer had no room.
+      // The next Fetch begins with the first partition for which this response had no room.
       if (is_behind && part != asked.front() && !std::exchange(has_next, true))
         broker.first = part->shown.log;
       continue;
@@ -369,10 +368,10 @@ void fetch_course::state::take(const source_fetched& fetched,
     rate_until_ns = std::max(rate_until_ns, sent.steady_ns) + bytes * s_in_ns / rate;
 }
 
-void fetch_course::state::take_appended(std::uint64_t wait_ns) {
+void fetcher::state::take_appended(std::uint64_t wait_ns) {
   if (appends == 0)
     return;
-  for (const auto& ended : with.site.appended(wait_ns)) {
+  for (const auto& ended : with.target.appended(wait_ns)) {
     const auto found = partitions.find(ended.log);
     if (found == partitions.end() || found->second.appends.empty())
       continue;
@@ -392,15 +391,15 @@ void fetch_course::state::take_appended(std::uint64_t wait_ns) {
       continue;
     part.shown.progress.end = done.end;
     part.complete(done.completes);
-    if (part.is_due(with.site.steady_ns()) && part.is_checked) {
+    if (part.is_due(with.target.steady_ns()) && part.is_checked) {
       part.pause = {};
-      part.shown.progress.trouble = {};
+      part.shown.progress.error = {};
     }
   }
 }
 
-std::uint64_t fetch_course::state::time_to_wait(std::uint64_t most_ns) const {
-  const auto now = with.site.steady_ns();
+std::uint64_t fetcher::state::time_to_wait(std::uint64_t most_ns) const {
+  const auto now = with.target.steady_ns();
   auto wait_ns = has_more_tails ? 0 : most_ns;
   const auto until = [&](std::uint64_t time_ns) {
     // A pause that has ended since the fetches were started must not be followed by a long wait.
@@ -416,13 +415,13 @@ std::uint64_t fetch_course::state::time_to_wait(std::uint64_t most_ns) const {
   return wait_ns;
 }
 
-fetch_course::fetch_course(std::string link, mirror_source& source, mirror_site& site,
-                           source_fetch_limits limits)
-    : state_(std::make_unique<state>(state{{std::move(link), source, site}, limits})) {}
+fetcher::fetcher(std::string link, source_cluster& source, target_cluster& target,
+                 source_fetch_limits limits)
+    : state_(std::make_unique<state>(state{{std::move(link), source, target}, limits})) {}
 
-fetch_course::~fetch_course() = default;
+fetcher::~fetcher() = default;
 
-void fetch_course::step(std::uint64_t wait_ns) {
+void fetcher::step(std::uint64_t wait_ns) {
   auto& the = *state_;
   the.take_appended(0);
   the.follow_tables();
@@ -437,24 +436,24 @@ void fetch_course::step(std::uint64_t wait_ns) {
       return the.take_appended(wait_ns);
     wait_ns = std::min(wait_ns, fetch_poll_ns);
   }
-  const auto answers = the.with.source.finish_fetches(wait_ns);
+  const auto responses = the.with.source.finish_fetches(wait_ns);
   std::vector<fetch_outgoing> outgoing;
-  for (const auto& fetched : answers)
+  for (const auto& fetched : responses)
     the.take(fetched, outgoing);
   if (outgoing.empty())
     return;
-  // The source prepares its next answer while this node stores the present one.
+  // The source prepares its next response while this node stores the present one.
   the.start_fetches();
   for (const auto& each : outgoing)
-    the.with.site.append(each.log, each.frames);
+    the.with.target.append(each.log, each.frames);
   the.take_appended(0);
 }
 
-std::vector<fetched_log> fetch_course::logs() const {
+std::vector<fetched_log> fetcher::logs() const {
   std::vector<fetched_log> all;
   all.reserve(state_->wanted.size());
   for (const auto* part : state_->wanted) {
-    const auto cause = part->shown.progress.trouble.cause;
+    const auto cause = part->shown.progress.error.cause;
     all.push_back(part->shown);
     all.back().is_fetching =
         cause == wire::mirror_cause::none || cause == wire::mirror_cause::throttled;
@@ -462,11 +461,11 @@ std::vector<fetched_log> fetch_course::logs() const {
   return all;
 }
 
-fetch_totals fetch_course::totals() const noexcept {
+fetch_totals fetcher::totals() const noexcept {
   return state_->with.totals;
 }
 
-std::vector<fetch_event> fetch_course::take_events() {
+std::vector<fetch_event> fetcher::take_events() {
   return std::exchange(state_->with.events, {});
 }
 
@@ -476,4 +475,4 @@ bool has_reached_source(bool is_fetching, std::uint64_t complete_ns,
          runtime::planted(runtime::plant::mirror_local_end_told);
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

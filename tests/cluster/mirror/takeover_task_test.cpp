@@ -1,13 +1,13 @@
-#include "cluster/mirror/takeover_course.hpp"
+#include "cluster/mirror/takeover_task.hpp"
 
 #include <functional>
 
 #include <catch2/catch.hpp>
 
-#include "cluster/mirror/fetch_course.hpp"
+#include "cluster/mirror/fetcher.hpp"
 #include "tests/cluster/mirror/copy_scene.hpp"
 
-namespace lance::cluster::takeover_stories {
+namespace lance::cluster::mirror::takeover_stories {
 
 using Catch::Matchers::Contains;
 using wire::mirror_cause;
@@ -16,9 +16,9 @@ using wire::mirror_step;
 
 struct story {
   copy_scene::source there;
-  copy_scene::site here;
-  fetch_course fetcher{"old", there, here, {}};
-  takeover_course course{"old", there, here};
+  copy_scene::target here;
+  fetcher fetcher{"old", there, here, {}};
+  takeover_task task{"old", there, here};
 
   story() {
     there.logs[0].write(3);
@@ -38,7 +38,7 @@ struct story {
     for (auto steps = seconds * 10; steps > 0; --steps) {
       each_step();
       fetcher.step(0);
-      (void)course.step();
+      (void)task.step();
       here.now_ns += 100 * ms_in_ns;
     }
   }
@@ -60,7 +60,7 @@ TEST_CASE("takeover_course: a cut-over fences, imports the outcomes, and stores 
 
   the.there.logs[0].write(4);
   the.run(6);
-  CHECK(the.course.excess().at(0).beyond_fork == 4);
+  CHECK(the.task.excess().at(0).beyond_fork == 4);
 }
 
 TEST_CASE("takeover_course: a cut-over reads the tails of all partitions in one call") {
@@ -93,7 +93,7 @@ TEST_CASE("takeover_course: a cut-over aborts no transaction whose marker the so
   the.order({});
   the.run(5);
   CHECK(the.here.row().state == mirror_state::stopped);
-  CHECK(the.here.row().trouble.cause == mirror_cause::compaction_overtook);
+  CHECK(the.here.row().error.cause == mirror_cause::compaction_overtook);
 }
 
 TEST_CASE("takeover_course: a fence that is lifted after the cut-over is created again") {
@@ -113,7 +113,7 @@ TEST_CASE("takeover_course: a fence that is lifted after the cut-over is created
 
 TEST_CASE("takeover_course: a truncation right behind a return stops the topic") {
   copy_scene::source there;
-  copy_scene::site here;
+  copy_scene::target here;
   there.logs[0].write(3);
   here.logs[0].end = 3;
   auto row = here.row();
@@ -125,12 +125,12 @@ TEST_CASE("takeover_course: a truncation right behind a return stops the topic")
     there.logs[0] = {};
   there.logs[0].epoch = 2;
   there.logs[0].write(5);
-  fetch_course fetcher{"old", there, here, {}};
+  fetcher fetcher{"old", there, here, {}};
   for (int steps = 0; steps < 50; ++steps) {
     fetcher.step(0);
     here.now_ns += 100 * ms_in_ns;
   }
-  CHECK(here.row().trouble.cause == (truncates ? mirror_cause::truncated : mirror_cause::none));
+  CHECK(here.row().error.cause == (truncates ? mirror_cause::truncated : mirror_cause::none));
   CHECK(here.logs[0].end == (truncates ? 3 : 8));
 }
 
@@ -143,8 +143,8 @@ TEST_CASE("takeover_course: names the producer that still writes, and creates no
   });
   const auto row = the.here.row();
   CHECK(row.state == mirror_state::following);
-  CHECK(row.trouble.cause == mirror_cause::still_written);
-  CHECK_THAT(row.trouble.detail, Contains("77") && !Contains("88"));
+  CHECK(row.error.cause == mirror_cause::still_written);
+  CHECK_THAT(row.error.detail, Contains("77") && !Contains("88"));
   CHECK_FALSE(the.there.is_fenced());
 }
 
@@ -161,12 +161,12 @@ TEST_CASE("takeover_course: refuses a fence that would lock out the readers") {
   the.there.rules.clear();
   the.order({});
   the.run(1);
-  CHECK(the.here.row().trouble.cause == mirror_cause::no_fence);
-  CHECK_THAT(the.here.row().trouble.detail, Contains("--allow-principal"));
+  CHECK(the.here.row().error.cause == mirror_cause::no_fence);
+  CHECK_THAT(the.here.row().error.detail, Contains("--allow-principal"));
   the.order({.fence = false});
   the.run(5);
   CHECK(the.here.row().state == mirror_state::own);
-  CHECK_FALSE(the.here.row().trouble.is_set());
+  CHECK_FALSE(the.here.row().error.is_set());
   CHECK(the.there.rules.empty());
 }
 
@@ -177,7 +177,7 @@ TEST_CASE("takeover_course: an open transaction undoes the cut-over unless it is
   the.order({.timeout_ms = 4000});
   the.run(5);
   CHECK(the.here.row().state == mirror_state::following);
-  CHECK_THAT(the.here.row().trouble.detail, Contains("sink") && Contains("savepoint"));
+  CHECK_THAT(the.here.row().error.detail, Contains("sink") && Contains("savepoint"));
   CHECK_FALSE(the.there.is_fenced());
 
   the.order({.abort_transactions = {"sink"}});
@@ -202,7 +202,7 @@ TEST_CASE("takeover_course: a fail-over asks no source, and fences it when it is
   the.here.reported = {{.partition = 0, .end = 3, .source_end = 9, .complete_ms = 1234}};
   the.order({.failover = true});
   const auto calls = the.there.calls;
-  (void)the.course.step();
+  (void)the.task.step();
   CHECK(the.there.calls == calls);
   const auto row = the.here.row();
   REQUIRE(row.state == mirror_state::own);
@@ -217,4 +217,4 @@ TEST_CASE("takeover_course: a fail-over asks no source, and fences it when it is
   CHECK(the.here.row().fenced);
 }
 
-} // namespace lance::cluster::takeover_stories
+} // namespace lance::cluster::mirror::takeover_stories

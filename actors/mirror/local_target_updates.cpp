@@ -1,10 +1,10 @@
-#include "actors/mirror/own_site_updates.hpp"
+#include "actors/mirror/local_target_updates.hpp"
 
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
 namespace {
 
@@ -63,7 +63,7 @@ std::vector<wire::mirror_report> split_report(const wire::mirror_report& whole) 
   packer.add_all(&mirror_report::facts, whole);
   packer.add_all(&mirror_report::refused_names, whole);
   packer.add_all(&mirror_report::excess, whole);
-  // A partition with a trouble takes 1 KiB, so one topic may need several requests.
+  // A partition with an error takes 1 KiB, so one topic may need several requests.
   constexpr std::size_t partitions_max = 256;
   for (const auto& topic : whole.topics) {
     wire::mirror_topic_report part{topic.name, topic.revision, topic.jumped};
@@ -97,4 +97,4 @@ split_group_changes(const std::string& link, std::span<const wire::mirror_group_
   return requests;
 }
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -1,11 +1,11 @@
-#include "cluster/mirror/return_course.hpp"
+#include "cluster/mirror/return_task.hpp"
 
 #include <catch2/catch.hpp>
 
 #include "cluster/mirror/return_batches.hpp"
 #include "tests/cluster/mirror/two_sides.hpp"
 
-namespace lance::cluster::two_sides {
+namespace lance::cluster::mirror::two_sides {
 
 namespace {
 
@@ -26,8 +26,8 @@ struct returning_sides : sides {
   }
   /// Each call stands for another leader of `__meta`.
   void lead(std::uint64_t seconds) {
-    return_course course{"old", far, near};
-    near.run(course, seconds);
+    return_task task{"old", far, near};
+    near.run(task, seconds);
   }
 };
 
@@ -62,14 +62,14 @@ TEST_CASE_METHOD(returning_sides, "return: each record gets its offset once") {
 TEST_CASE_METHOD(returning_sides, "return: takes a batch that a leader with old tables stored") {
   near.replicas_know = false;
   order_return();
-  return_course course{"old", far, near};
-  near.run(course, 5);
+  return_task task{"old", far, near};
+  near.run(task, 5);
   REQUIRE(near.row().step == wire::mirror_step::holding);
   near.log.add(batch_with({"late"}, {.append_time = true}));
   near.replicas_know = true;
-  near.run(course, 5);
+  near.run(task, 5);
   CHECK(far.log.values().back() == "late");
-  CHECK_FALSE(head_of_site_batch(far.log.batches.back()).append_time);
+  CHECK_FALSE(head_of_target_batch(far.log.batches.back()).append_time);
   CHECK(near.row().state == wire::mirror_state::forwarding);
 }
 
@@ -87,13 +87,13 @@ TEST_CASE_METHOD(returning_sides, "return: sends nothing if a check fails") {
     cause = wire::mirror_cause::refused_by_source;
   }
   const auto plan = plan_return({.link = {.name = "old"}, .topic = "orders"}, far, near);
-  CHECK(plan.value().notes.at(0).trouble.cause == cause);
+  CHECK(plan.value().notes.at(0).error.cause == cause);
   CHECK(plan->notes.at(0).blocks);
   const auto before = far.log.end();
   order_return();
   lead(5);
   CHECK(near.row().state == wire::mirror_state::own);
-  CHECK(near.row().trouble.cause == cause);
+  CHECK(near.row().error.cause == cause);
   CHECK(far.log.end() == before);
   CHECK(far.is_fenced);
 }
@@ -108,7 +108,7 @@ TEST_CASE_METHOD(returning_sides, "return: another writer's batch is not taken f
   far.log.add(batch_with({"x"}));
   lead(10);
   CHECK(near.row().state == wire::mirror_state::own);
-  CHECK(near.row().trouble.cause == wire::mirror_cause::still_written);
+  CHECK(near.row().error.cause == wire::mirror_cause::still_written);
   CHECK(far.is_fenced);
 }
 
@@ -154,14 +154,14 @@ TEST_CASE_METHOD(sides, "recopy: lowers own groups to where the logs part") {
     row.step = wire::mirror_step::saving;
     row.partitions = {{.parted = 2}};
   });
-  return_course course{"old", far, near};
+  return_task task{"old", far, near};
   far.is_away = true;
-  near.run(course, 5);
+  near.run(task, 5);
   REQUIRE(near.log.end() == 3);
   far.is_away = false;
-  near.run(course, 5);
+  near.run(task, 5);
   near.log = far.log;
-  near.run(course, 3);
+  near.run(task, 3);
   CHECK(near.row().state == wire::mirror_state::following);
   CHECK(near.row().step == wire::mirror_step::none);
   CHECK(near.row().uuid == far.uuid);
@@ -174,11 +174,11 @@ TEST_CASE_METHOD(sides, "recopy: ends if the source's topic gets a new id meanwh
     row.state = wire::mirror_state::stopped;
     row.step = wire::mirror_step::saving;
   });
-  return_course course{"old", far, near};
-  near.run(course, 10);
+  return_task task{"old", far, near};
+  near.run(task, 10);
   REQUIRE(near.row().step == wire::mirror_step::restoring);
   far.uuid = "second";
-  near.run(course, 3);
+  near.run(task, 3);
   CHECK(near.row().step == wire::mirror_step::none);
   CHECK_FALSE(group_waits(near.known.table, "billing", near.groups["billing"].origin,
                           group_access::commit));
@@ -225,4 +225,4 @@ TEST_CASE("return: a thinned translation keeps needed offsets, and skips no reco
   CHECK(translation.translate(34) == 36);
 }
 
-} // namespace lance::cluster::two_sides
+} // namespace lance::cluster::mirror::two_sides

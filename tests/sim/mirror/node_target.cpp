@@ -1,4 +1,4 @@
-#include "tests/sim/mirror/node_site.hpp"
+#include "tests/sim/mirror/node_target.hpp"
 
 #include <utility>
 
@@ -6,20 +6,20 @@ namespace lance::sim::mirror {
 
 namespace {
 
-tl::unexpected<wire::mirror_trouble> site_failure() {
+tl::unexpected<wire::mirror_error> site_failure() {
   return tl::unexpected{
-      wire::mirror_trouble{wire::mirror_cause::local_failure, "this cluster does not answer"}};
+      wire::mirror_error{wire::mirror_cause::local_failure, "this cluster does not answer"}};
 }
 
 } // namespace
 
-bool node_site::gets_through() {
+bool node_target::gets_through() {
   world_.pause();
   return is_alive_ && !world_.fault(150);
 }
 
 template <class T, class Serve>
-auto node_site::call(Serve serve) -> one<T> {
+auto node_target::call(Serve serve) -> one<T> {
   if (!gets_through())
     return site_failure();
   one<T> answer = serve();
@@ -29,12 +29,12 @@ auto node_site::call(Serve serve) -> one<T> {
 }
 
 template <class T, class Serve>
-result<T> node_site::call_log(Serve serve) {
+result<T> node_target::call_log(Serve serve) {
   const auto answer = call<result<T>>([&] { return one<result<T>>{tl::in_place, serve()}; });
   return answer ? *answer : result<T>{fail(errc::outcome_unknown)};
 }
 
-std::vector<log_id> node_site::led_logs() {
+std::vector<log_id> node_target::led_logs() {
   std::vector<log_id> led;
   for (const auto& [id, log] : home_.logs)
     if (log.leader == node_)
@@ -42,30 +42,30 @@ std::vector<log_id> node_site::led_logs() {
   return led;
 }
 
-auto node_site::update(const wire::mirror_update& changes) -> one<wire::mirror_updated> {
+auto node_target::update(const wire::mirror_update& changes) -> one<wire::mirror_updated> {
   return call<wire::mirror_updated>([&] { return home_.update(changes); });
 }
 
-auto node_site::report(const wire::mirror_report& told) -> one<> {
+auto node_target::report(const wire::mirror_report& told) -> one<> {
   return call<void>([&] {
     home_.take(told);
     return one<>{};
   });
 }
 
-auto node_site::progress(const std::string& topic) -> one<std::vector<wire::mirror_progress>> {
+auto node_target::progress(const std::string& topic) -> one<std::vector<wire::mirror_progress>> {
   return call<std::vector<wire::mirror_progress>>([&] { return home_.progress(topic); });
 }
 
 std::vector<result<wire::mirror_log_state>>
-node_site::ask_logs(std::span<const wire::mirror_log_request> requests) {
+node_target::ask_logs(std::span<const wire::mirror_log_request> requests) {
   std::vector<result<wire::mirror_log_state>> answers;
   for (const auto& each : requests)
     answers.push_back(call_log<wire::mirror_log_state>([&] { return home_.ask(each); }));
   return answers;
 }
 
-void node_site::append(log_id log, std::span<const cluster::mirror_frame> frames) {
+void node_target::append(log_id log, std::span<const cluster::mirror::mirror_frame> frames) {
   open_append sent{log, {}};
   for (const auto& each : frames) {
     const auto payload = each.payload();
@@ -75,12 +75,13 @@ void node_site::append(log_id log, std::span<const cluster::mirror_frame> frames
 }
 
 // A shard may refuse one frame and still look at the next ones, as it does when it is throttled.
-std::vector<cluster::site_appended> node_site::appended(std::uint64_t) {
-  std::vector<cluster::site_appended> ended;
+std::vector<cluster::mirror::target_appended> node_target::appended(std::uint64_t) {
+  std::vector<cluster::mirror::target_appended> ended;
   if (world_.fault(4))
     return ended;
   for (const auto& each : std::exchange(appends_, {})) {
-    cluster::site_appended done{each.log, each.frames.back().from + each.frames.back().count};
+    cluster::mirror::target_appended done{each.log,
+                                          each.frames.back().from + each.frames.back().count};
     for (const auto& frame : each.frames)
       if (auto taken = call_log<void>([&] { return home_.append(node_, each.log, frame); });
           !taken && done.outcome)
@@ -90,18 +91,19 @@ std::vector<cluster::site_appended> node_site::appended(std::uint64_t) {
   return ended;
 }
 
-std::vector<result<cluster::site_extent>> node_site::extents(std::span<const log_id> logs) {
-  std::vector<result<cluster::site_extent>> answers;
+std::vector<result<cluster::mirror::target_extent>>
+node_target::extents(std::span<const log_id> logs) {
+  std::vector<result<cluster::mirror::target_extent>> answers;
   for (const auto log : logs)
-    answers.push_back(call_log<cluster::site_extent>([&] {
+    answers.push_back(call_log<cluster::mirror::target_extent>([&] {
       return home_.ask({log}).map([&](const auto&) { return home_.logs.at(log).extent(); });
     }));
   return answers;
 }
 
-auto node_site::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable)
-    -> one<std::vector<cluster::site_batch>> {
-  using batches = std::vector<cluster::site_batch>;
+auto node_target::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable)
+    -> one<std::vector<cluster::mirror::target_batch>> {
+  using batches = std::vector<cluster::mirror::target_batch>;
   return call<batches>([&]() -> one<batches> {
     if (!home_.ask({log}) || offset < home_.logs.at(log).extent().start)
       return site_failure();
@@ -109,14 +111,14 @@ auto node_site::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool 
   });
 }
 
-auto node_site::change_groups(const std::string&,
-                              std::span<const wire::mirror_group_change> changes)
+auto node_target::change_groups(const std::string&,
+                                std::span<const wire::mirror_group_change> changes)
     -> one<wire::mirror_groups_state> {
   return call<wire::mirror_groups_state>(
       [&] { return home_.change_groups(changes, is_takeover_); });
 }
 
-auto node_site::group_offsets(const std::string& topic) -> one<std::vector<wire::mirror_offset>> {
+auto node_target::group_offsets(const std::string& topic) -> one<std::vector<wire::mirror_offset>> {
   return call<std::vector<wire::mirror_offset>>([&] {
     std::vector<wire::mirror_offset> all;
     for (const auto& [name, group] : home_.groups)
@@ -127,7 +129,7 @@ auto node_site::group_offsets(const std::string& topic) -> one<std::vector<wire:
   });
 }
 
-auto node_site::import_transactions(std::span<const wire::imported_transaction> transactions)
+auto node_target::import_transactions(std::span<const wire::imported_transaction> transactions)
     -> one<> {
   return call<void>([&] {
     world_.note("transactional ids imported", transactions.size());
@@ -135,18 +137,19 @@ auto node_site::import_transactions(std::span<const wire::imported_transaction> 
   });
 }
 
-auto node_site::acls() -> one<std::vector<wire::acl>> {
+auto node_target::acls() -> one<std::vector<wire::acl>> {
   return call<std::vector<wire::acl>>(
       [&] { return std::vector<wire::acl>(home_.acls.begin(), home_.acls.end()); });
 }
 
-auto node_site::change_acls(std::span<const wire::acl> added, std::span<const wire::acl> removed)
+auto node_target::change_acls(std::span<const wire::acl> added, std::span<const wire::acl> removed)
     -> one<> {
   return call<void>([&] {
     home_.acls.insert(added.begin(), added.end());
     for (const auto& each : removed)
       home_.acls.erase(each);
-    world_.require(!home_.acls.contains(cluster::fence_of(main_topic)), "the fence was copied", 0);
+    world_.require(!home_.acls.contains(cluster::mirror::fence_of(main_topic)),
+                   "the fence was copied", 0);
     return one<>{};
   });
 }

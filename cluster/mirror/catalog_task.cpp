@@ -1,4 +1,4 @@
-#include "cluster/mirror/catalog_course.hpp"
+#include "cluster/mirror/catalog_task.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "cluster/mirror/catalog_acls.hpp"
 #include "cluster/mirror/catalog_topics.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -18,16 +18,16 @@ constexpr std::uint64_t catalog_retry_ns = 2 * s_in_ns;
 struct catalog_duty {
   std::uint64_t due_ns = 0;
   std::int64_t complete_ms = 0;
-  wire::mirror_trouble trouble{};
+  wire::mirror_error error{};
   std::vector<wire::mirror_note> notes{};
 };
 
 } // namespace
 
-struct catalog_course::state {
+struct catalog_task::state {
   std::string link;
-  mirror_source& source;
-  mirror_site& site;
+  source_cluster& source;
+  target_cluster& target;
   catalog_duty topics{};
   catalog_duty acls{};
   std::shared_ptr<const mirror_tables> seen{};
@@ -51,11 +51,11 @@ struct catalog_course::state {
   }
 
   void follow_topics(const wire::mirror_link& row, const mirror_tables& tables) {
-    const auto began_ms = site.wall_ms();
-    auto round = copy_topics(row, tables, {}, source, site);
+    const auto began_ms = target.wall_ms();
+    auto round = copy_topics(row, tables, {}, source, target);
     const bool complete = round && !round->incomplete;
-    topics.due_ns = site.steady_ns() + (complete ? catalog_topics_interval_ns : catalog_retry_ns);
-    topics.trouble = round ? wire::mirror_trouble{} : round.error();
+    topics.due_ns = target.steady_ns() + (complete ? catalog_topics_interval_ns : catalog_retry_ns);
+    topics.error = round ? wire::mirror_error{} : round.error();
     if (round)
       topics.notes = std::move(round->notes);
     if (complete)
@@ -63,12 +63,12 @@ struct catalog_course::state {
   }
 
   void follow_acls(const wire::mirror_link& row, const mirror_tables& tables) {
-    const auto began_ms = site.wall_ms();
-    mirror_result<std::vector<wire::mirror_note>> notes{};
+    const auto began_ms = target.wall_ms();
+    call_result<std::vector<wire::mirror_note>> notes{};
     if (row.acls && access_follows(tables.table, link))
-      notes = copy_acls(link, tables.table, source, site);
-    acls.due_ns = site.steady_ns() + (notes ? catalog_acls_interval_ns : catalog_retry_ns);
-    acls.trouble = notes ? wire::mirror_trouble{} : notes.error();
+      notes = copy_acls(link, tables.table, source, target);
+    acls.due_ns = target.steady_ns() + (notes ? catalog_acls_interval_ns : catalog_retry_ns);
+    acls.error = notes ? wire::mirror_error{} : notes.error();
     if (!notes)
       return;
     acls.notes = std::move(*notes);
@@ -76,33 +76,33 @@ struct catalog_course::state {
   }
 };
 
-catalog_course::catalog_course(std::string link, mirror_source& source, mirror_site& site)
-    : state_(std::make_unique<state>(state{std::move(link), source, site})) {}
+catalog_task::catalog_task(std::string link, source_cluster& source, target_cluster& target)
+    : state_(std::make_unique<state>(state{std::move(link), source, target})) {}
 
-catalog_course::~catalog_course() = default;
+catalog_task::~catalog_task() = default;
 
-std::uint64_t catalog_course::step() {
+std::uint64_t catalog_task::step() {
   auto& now = *state_;
-  const auto tables = now.site.tables();
+  const auto tables = now.target.tables();
   const auto* row = tables->table.find_link(now.link);
   if (row == nullptr)
-    return now.site.steady_ns() + catalog_topics_interval_ns;
+    return now.target.steady_ns() + catalog_topics_interval_ns;
   now.notice_changes(tables, *row);
   // The ACLs come first, so that a new topic has its DENYs before it has records.
-  if (now.site.steady_ns() >= now.acls.due_ns)
+  if (now.target.steady_ns() >= now.acls.due_ns)
     now.follow_acls(*row, *tables);
-  if (now.site.steady_ns() >= now.topics.due_ns)
+  if (now.target.steady_ns() >= now.topics.due_ns)
     now.follow_topics(*row, *tables);
   return std::min(now.topics.due_ns, now.acls.due_ns);
 }
 
-void catalog_course::refresh() noexcept {
+void catalog_task::refresh() noexcept {
   state_->topics.due_ns = state_->acls.due_ns = 0;
 }
 
-void catalog_course::describe(wire::mirror_link_facts& facts) const {
+void catalog_task::describe(wire::mirror_link_facts& facts) const {
   const auto& now = *state_;
-  facts.trouble = now.topics.trouble.is_set() ? now.topics.trouble : now.acls.trouble;
+  facts.error = now.topics.error.is_set() ? now.topics.error : now.acls.error;
   facts.topics_ms = now.topics.complete_ms;
   facts.access_ms = now.acls.complete_ms;
   for (const auto* duty : {&now.acls, &now.topics})
@@ -111,25 +111,25 @@ void catalog_course::describe(wire::mirror_link_facts& facts) const {
         facts.notes.push_back(each);
 }
 
-mirror_result<> copy_shapes(const std::string& link, std::span<const std::string> topics,
-                            mirror_source& source, mirror_site& site) {
+call_result<> copy_shapes(const std::string& link, std::span<const std::string> topics,
+                          source_cluster& source, target_cluster& target) {
   if (topics.empty())
     return {};
   const auto failed = [](const std::string& detail) {
-    return tl::unexpected{wire::mirror_trouble{wire::mirror_cause::local_failure, detail}};
+    return tl::unexpected{wire::mirror_error{wire::mirror_cause::local_failure, detail}};
   };
-  const auto tables = site.tables();
+  const auto tables = target.tables();
   const auto* row = tables->table.find_link(link);
   if (row == nullptr)
     return failed("the link " + link + " was deleted");
-  const auto round = copy_topics(*row, *tables, topics, source, site);
+  const auto round = copy_topics(*row, *tables, topics, source, target);
   if (!round)
     return tl::unexpected{round.error()};
   if (!round->notes.empty())
-    return tl::unexpected{round->notes.front().trouble};
+    return tl::unexpected{round->notes.front().error};
   if (round->incomplete)
     return failed("a topic changed while its settings were copied");
   return {};
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

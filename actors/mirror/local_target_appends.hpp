@@ -11,22 +11,22 @@
 #include <vector>
 
 #include "client/net/connector.hpp"
-#include "cluster/mirror/mirror_site.hpp"
+#include "cluster/mirror/target_cluster.hpp"
 
-namespace lance::actors {
+namespace lance::actors::mirror {
 
-class own_site_appends {
+class local_target_appends {
  public:
-  explicit own_site_appends(const client::connection_options& options)
+  explicit local_target_appends(const client::connection_options& options)
       : connector_(options), patience_(options.request_timeout) {}
 
   /// Small frames wait in a buffer until appended() is called. Blocks while the node reads nothing.
-  void append(log_id log, std::span<const cluster::mirror_frame> frames);
-  [[nodiscard]] std::vector<cluster::site_appended> appended(std::uint64_t wait_ns);
+  void append(log_id log, std::span<const cluster::mirror::mirror_frame> frames);
+  [[nodiscard]] std::vector<cluster::mirror::target_appended> appended(std::uint64_t wait_ns);
 
  private:
   struct open_append {
-    cluster::site_appended result{};
+    cluster::mirror::target_appended result{};
     std::size_t replies_due = 0;
   };
   struct line {
@@ -46,8 +46,8 @@ class own_site_appends {
   /// Replies of one connection come in order, so a log that waits for its followers delays the
   /// others there. Several connections also spread the work over the network lanes.
   std::array<line, 4> lines_;
-  std::vector<cluster::site_appended> ended_;
+  std::vector<cluster::mirror::target_appended> ended_;
   std::uint64_t batch_id_ = 0;
 };
 
-} // namespace lance::actors
+} // namespace lance::actors::mirror

@@ -1,4 +1,4 @@
-#include "cluster/mirror/takeover_course.hpp"
+#include "cluster/mirror/takeover_task.hpp"
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 
 #include "cluster/mirror/takeover_round.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -18,10 +18,10 @@ constexpr std::uint64_t takeover_watch_ns = 5 * s_in_ns;
 
 } // namespace
 
-struct takeover_course::state {
+struct takeover_task::state {
   std::string link;
-  mirror_source& source;
-  mirror_site& site;
+  source_cluster& source;
+  target_cluster& target;
   takeover_part part;
   std::map<std::string, takeover_memory> memories{};
   std::map<std::string, std::uint64_t> excess{};
@@ -49,31 +49,31 @@ struct takeover_course::state {
 };
 
 // Keeps the topics whose rows are the newest ones, so that old tables cause no call to the source.
-void takeover_course::state::confirm(std::vector<takeover_topic>& topics) {
+void takeover_task::state::confirm(std::vector<takeover_topic>& topics) {
   if (topics.empty())
     return;
-  wire::mirror_update question{.link = link};
+  wire::mirror_update request{.link = link};
   for (const auto& topic : topics)
-    question.asked.push_back(topic.row.name);
-  const auto answer = site.update(question);
+    request.asked.push_back(topic.row.name);
+  const auto response = target.update(request);
   std::vector<takeover_topic> confirmed;
-  for (std::size_t i = 0; answer && i < std::min(topics.size(), answer->standings.size()); ++i)
-    if (answer->standings[i].revision == topics[i].row.revision) {
+  for (std::size_t i = 0; response && i < std::min(topics.size(), response->standings.size()); ++i)
+    if (response->standings[i].revision == topics[i].row.revision) {
       confirmed.push_back(std::move(topics[i]));
-      confirmed.back().nodes_know = answer->standings[i].nodes_know;
+      confirmed.back().nodes_know = response->standings[i].nodes_know;
     }
   topics = std::move(confirmed);
 }
 
-bool takeover_course::state::cut_over(const mirror_tables& tables,
-                                      std::vector<takeover_topic> topics) {
+bool takeover_task::state::cut_over(const mirror_tables& tables,
+                                    std::vector<takeover_topic> topics) {
   confirm(topics);
   for (auto& topic : topics) {
     topic.memory = &memories[topic.row.name];
     if (topic.memory->ordered_ms != topic.row.ordered_ms)
       *topic.memory = {.ordered_ms = topic.row.ordered_ms};
   }
-  takeover_round round{link, source, site, tables};
+  takeover_round round{link, source, target, tables};
   round.cut_over(topics);
   std::erase_if(topics, [&](const takeover_topic& topic) {
     return std::ranges::find(round.fenced(), topic.row.name) == round.fenced().end();
@@ -82,8 +82,8 @@ bool takeover_course::state::cut_over(const mirror_tables& tables,
   return round.has_advanced();
 }
 
-// An undo or a return may have lifted a fence just before this course created it.
-void takeover_course::state::note_fences(std::vector<takeover_topic> topics) {
+// An undo or a return may have lifted a fence just before this task created it.
+void takeover_task::state::note_fences(std::vector<takeover_topic> topics) {
   for (const auto& topic : topics) {
     fenced.insert(topic.row.name);
     doubtful.insert(topic.row.name);
@@ -95,7 +95,7 @@ void takeover_course::state::note_fences(std::vector<takeover_topic> topics) {
 
 // Besides doubtful fences, this function lifts those of topics that a fetcher has stopped in a
 // cut-over.
-void takeover_course::state::lift_stray_fences(const mirror_tables& tables) {
+void takeover_task::state::lift_stray_fences(const mirror_tables& tables) {
   auto topics = rows_with(tables, [this](const wire::mirror_topic& row) {
     return row.fenced ? row.order.fence && row.state == wire::mirror_state::stopped &&
                             row.step == wire::mirror_step::none
@@ -119,10 +119,10 @@ void takeover_course::state::lift_stray_fences(const mirror_tables& tables) {
     }
   }
   if (!changes.rows.empty())
-    (void)site.update(changes); // The next watch repeats a change that has failed.
+    (void)target.update(changes); // The next watch repeats a change that has failed.
 }
 
-void takeover_course::state::watch(const mirror_tables& tables) {
+void takeover_task::state::watch(const mirror_tables& tables) {
   auto topics = rows_with(
       tables, [](const wire::mirror_topic& row) { return row.state == wire::mirror_state::own; });
   std::vector<std::string> names; // The names ascend, as the rows do.
@@ -168,7 +168,7 @@ void takeover_course::state::watch(const mirror_tables& tables) {
 // A source that returns after a fail-over gets its fence here. So does one whose fence is gone: a
 // replaced leader of `__meta` may have lifted it after the next cut-over, since no source can
 // refuse that request.
-void takeover_course::state::fence_own(std::vector<takeover_topic> topics) {
+void takeover_task::state::fence_own(std::vector<takeover_topic> topics) {
   takeover_fences fences{source};
   std::erase_if(topics, [&](const takeover_topic& topic) {
     return fences.exists(topic.row.name).value_or(true);
@@ -181,8 +181,8 @@ void takeover_course::state::fence_own(std::vector<takeover_topic> topics) {
     }
   if (!changes.rows.empty()) {
     // A refused row may have the revision of another change, such as the start of a return.
-    const auto answer = site.update(changes);
-    if (!answer || !answer->refused.empty())
+    const auto response = target.update(changes);
+    if (!response || !response->refused.empty())
       return;
   }
   confirm(topics);
@@ -194,30 +194,30 @@ void takeover_course::state::fence_own(std::vector<takeover_topic> topics) {
     note_fences(std::move(topics));
 }
 
-takeover_course::takeover_course(std::string link, mirror_source& source, mirror_site& site,
-                                 takeover_part part)
-    : state_(std::make_unique<state>(state{std::move(link), source, site, part})) {}
+takeover_task::takeover_task(std::string link, source_cluster& source, target_cluster& target,
+                             takeover_part part)
+    : state_(std::make_unique<state>(state{std::move(link), source, target, part})) {}
 
-takeover_course::~takeover_course() = default;
+takeover_task::~takeover_task() = default;
 
-std::uint64_t takeover_course::step() {
+std::uint64_t takeover_task::step() {
   auto& the = *state_;
-  const auto tables = the.site.tables();
+  const auto tables = the.target.tables();
   if (tables == nullptr)
-    return the.site.steady_ns() + takeover_round_ns;
+    return the.target.steady_ns() + takeover_round_ns;
   const auto sealing = [&](bool failover) {
     return the.rows_with(*tables, [failover](const wire::mirror_topic& row) {
       return row.state == wire::mirror_state::sealing && row.order.failover == failover;
     });
   };
   const auto next_round = [&](bool has_advanced) {
-    return the.site.steady_ns() + (has_advanced ? takeover_next_ns : takeover_round_ns);
+    return the.target.steady_ns() + (has_advanced ? takeover_next_ns : takeover_round_ns);
   };
 
   if (the.part != takeover_part::with_source)
     if (auto topics = sealing(true); !topics.empty()) {
       the.confirm(topics);
-      takeover_round round{the.link, the.source, the.site, *tables};
+      takeover_round round{the.link, the.source, the.target, *tables};
       round.fail_over(topics);
       return next_round(round.has_advanced());
     }
@@ -227,15 +227,15 @@ std::uint64_t takeover_course::step() {
     return next_round(the.cut_over(*tables, std::move(topics)));
 
   the.memories.clear();
-  if (the.site.steady_ns() >= the.watch_ns) {
+  if (the.target.steady_ns() >= the.watch_ns) {
     the.lift_stray_fences(*tables);
     the.watch(*tables);
-    the.watch_ns = the.site.steady_ns() + takeover_watch_ns;
+    the.watch_ns = the.target.steady_ns() + takeover_watch_ns;
   }
   return next_round(false);
 }
 
-std::vector<wire::mirror_excess> takeover_course::excess() const {
+std::vector<wire::mirror_excess> takeover_task::excess() const {
   std::vector<wire::mirror_excess> all;
   all.reserve(state_->excess.size());
   for (const auto& [topic, offsets] : state_->excess)
@@ -243,9 +243,9 @@ std::vector<wire::mirror_excess> takeover_course::excess() const {
   return all;
 }
 
-std::vector<std::string> takeover_course::take_fenced() {
+std::vector<std::string> takeover_task::take_fenced() {
   const auto topics = std::exchange(state_->fenced, {});
   return {topics.begin(), topics.end()};
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

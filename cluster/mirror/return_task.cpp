@@ -1,4 +1,4 @@
-#include "cluster/mirror/return_course.hpp"
+#include "cluster/mirror/return_task.hpp"
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 #include "cluster/mirror/recopy.hpp"
 #include "cluster/mirror/return_job.hpp"
 
-namespace lance::cluster {
+namespace lance::cluster::mirror {
 
 namespace {
 
@@ -20,97 +20,97 @@ constexpr std::uint64_t return_stall_ns = 60 * s_in_ns;
 /// Each return queues batches, so further topics wait for their turn.
 constexpr std::size_t return_jobs_max = 4;
 
-bool return_may_retry(wire::mirror_cause cause) noexcept {
+bool may_retry(wire::mirror_cause cause) noexcept {
   using wire::mirror_cause;
   return cause == mirror_cause::unreachable || cause == mirror_cause::throttled ||
          cause == mirror_cause::not_authorized || cause == mirror_cause::corrupt_batch ||
          cause == mirror_cause::local_failure;
 }
 
-bool return_is_overdue(const wire::mirror_topic& row, std::int64_t now_ms) noexcept {
+bool has_timed_out(const wire::mirror_topic& row, std::int64_t now_ms) noexcept {
   return now_ms - row.ordered_ms > static_cast<std::int64_t>(row.order.timeout_ms);
 }
 
-struct return_task {
+struct topic_return {
   std::uint64_t revision = 0; ///< The task has begun with this revision, or its job has stored it.
   std::uint64_t due_ns = 0;
   std::uint64_t progress = 0;
   std::uint64_t progress_ns = 0; ///< The task has last made progress at this time.
   std::unique_ptr<return_job> job{};
-  wire::mirror_trouble failure{}; ///< The return has failed, but its row does not say so yet.
+  wire::mirror_error failure{}; ///< The return has failed, but its row does not say so yet.
 };
 
 } // namespace
 
-struct return_course::state {
-  std::uint64_t give_back(return_task& task);
-  std::uint64_t recopy(return_task& task, const wire::mirror_topic& row);
+struct return_task::state {
+  std::uint64_t give_back(topic_return& task);
+  std::uint64_t recopy(topic_return& task, const wire::mirror_topic& row);
 
   std::string link;
-  mirror_source& source;
-  mirror_site& site;
-  std::map<std::string, return_task, std::less<>> tasks{};
+  source_cluster& source;
+  target_cluster& target;
+  std::map<std::string, topic_return, std::less<>> tasks{};
 };
 
 // Both functions return the pause before the task's next step.
-std::uint64_t return_course::state::give_back(return_task& task) {
+std::uint64_t return_task::state::give_back(topic_return& task) {
   auto& job = *task.job;
   if (!task.failure.is_set()) {
     const auto pause = job.step();
     task.revision = job.row().revision;
-    const auto now_ns = site.steady_ns();
+    const auto now_ns = target.steady_ns();
     if (std::exchange(task.progress, job.progress()) != job.progress())
       task.progress_ns = now_ns;
     if (job.row().state != wire::mirror_state::returning)
       return 0;
     const auto& why = pause ? job.obstacle() : pause.error();
     const bool is_late =
-        now_ns - task.progress_ns > return_stall_ns || return_is_overdue(job.row(), site.wall_ms());
-    if (!is_late && (pause || return_may_retry(why.cause)))
+        now_ns - task.progress_ns > return_stall_ns || has_timed_out(job.row(), target.wall_ms());
+    if (!is_late && (pause || may_retry(why.cause)))
       return pause.value_or(return_retry_ns);
     task.failure = why.is_set() ? why
-                                : wire::mirror_trouble{wire::mirror_cause::timed_out,
-                                                       "the return has not ended within its "
-                                                       "--timeout; the next one resumes it"};
+                                : wire::mirror_error{wire::mirror_cause::timed_out,
+                                                     "the return has not ended within its "
+                                                     "--timeout; the next one resumes it"};
   }
   const auto stored = job.fail(task.failure);
   task.revision = job.row().revision;
   return stored ? 0 : return_retry_ns;
 }
 
-std::uint64_t return_course::state::recopy(return_task& task, const wire::mirror_topic& row) {
-  const bool has_stalled = site.steady_ns() - task.progress_ns > return_stall_ns;
+std::uint64_t return_task::state::recopy(topic_return& task, const wire::mirror_topic& row) {
+  const bool has_stalled = target.steady_ns() - task.progress_ns > return_stall_ns;
   if (row.step == wire::mirror_step::restoring) {
-    const auto done = recopy_restore(row, source, site, has_stalled);
+    const auto done = recopy_restore(row, source, target, has_stalled);
     if (done || done.error().cause == wire::mirror_cause::local_failure)
-      task.progress_ns = site.steady_ns();
+      task.progress_ns = target.steady_ns();
     return return_restore_ns;
   }
   const bool saves = row.step == wire::mirror_step::saving;
-  const auto done = saves ? recopy_save(row, source, site) : recopy_replace(row, source, site);
+  const auto done = saves ? recopy_save(row, source, target) : recopy_replace(row, source, target);
   if (done)
     return return_retry_ns; // The next revision of the row is due at once.
   auto next = row;
-  next.trouble = done.error();
+  next.error = done.error();
   // The topic may be deleted in the step `replacing`, and only that step keeps the saved offsets.
-  if (saves && (has_stalled || !return_may_retry(done.error().cause) ||
-                return_is_overdue(row, site.wall_ms())))
+  if (saves &&
+      (has_stalled || !may_retry(done.error().cause) || has_timed_out(row, target.wall_ms())))
     next.step = wire::mirror_step::none;
   else if (!has_stalled)
     return return_retry_ns;
-  if (next != row && store_next_row(site, next))
+  if (next != row && store_next_row(target, next))
     task.revision = row.revision + 1;
   return return_retry_ns;
 }
 
-return_course::return_course(std::string link, mirror_source& source, mirror_site& site)
-    : state_(std::make_unique<state>(state{std::move(link), source, site})) {}
+return_task::return_task(std::string link, source_cluster& source, target_cluster& target)
+    : state_(std::make_unique<state>(state{std::move(link), source, target})) {}
 
-return_course::~return_course() = default;
+return_task::~return_task() = default;
 
-std::uint64_t return_course::step() {
+std::uint64_t return_task::step() {
   auto& own = *state_;
-  const auto tables = own.site.tables();
+  const auto tables = own.target.tables();
   const auto& rows = tables->table.topics();
   const auto has_work = [&](const wire::mirror_topic& row) {
     return row.link == own.link && row.step >= wire::mirror_step::sending;
@@ -122,20 +122,20 @@ std::uint64_t return_course::step() {
   });
   auto jobs = static_cast<std::size_t>(std::ranges::count_if(
       own.tasks, [](const auto& each) { return each.second.job != nullptr; }));
-  auto next_ns = own.site.steady_ns() + return_idle_ns;
+  auto next_ns = own.target.steady_ns() + return_idle_ns;
   for (const auto& [name, row] : rows) {
     if (!has_work(*row))
       continue;
     auto known = own.tasks.find(name);
     if (known == own.tasks.end()) {
-      return_task task{.revision = row->revision, .progress_ns = own.site.steady_ns()};
+      topic_return task{.revision = row->revision, .progress_ns = own.target.steady_ns()};
       if (row->state == wire::mirror_state::returning) {
         const auto topic = tables->topics.find(name);
         // A topic whose writers are held does not wait for its turn.
         if (topic == tables->topics.end() ||
             (jobs >= return_jobs_max && row->step == wire::mirror_step::sending))
           continue;
-        task.job = std::make_unique<return_job>(*row, topic->second.logs, own.source, own.site);
+        task.job = std::make_unique<return_job>(*row, topic->second.logs, own.source, own.target);
         ++jobs;
       }
       known = own.tasks.emplace(name, std::move(task)).first;
@@ -146,13 +146,13 @@ std::uint64_t return_course::step() {
         own.tasks.erase(known);
       continue;
     }
-    if (own.site.steady_ns() >= task.due_ns) {
+    if (own.target.steady_ns() >= task.due_ns) {
       const auto pause = task.job != nullptr ? own.give_back(task) : own.recopy(task, *row);
-      task.due_ns = own.site.steady_ns() + pause;
+      task.due_ns = own.target.steady_ns() + pause;
     }
     next_ns = std::min(next_ns, task.due_ns);
   }
   return next_ns;
 }
 
-} // namespace lance::cluster
+} // namespace lance::cluster::mirror

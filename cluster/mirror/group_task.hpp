@@ -1,0 +1,39 @@
+// The task copies the offsets of the consumer groups of a link each second, and makes a group own
+// when a client waits for it here and the group has ended at the source. The task runs on the
+// leader of `__meta`.
+//
+// The class decides, and acts only through its source and its target, which outlive it. One thread
+// owns all three.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "cluster/mirror/source_cluster.hpp"
+#include "cluster/mirror/target_cluster.hpp"
+
+namespace lance::cluster::mirror {
+
+class group_task {
+ public:
+  group_task(std::string link, source_cluster& source, target_cluster& target);
+  ~group_task();
+
+  /// Carries out a round if one is due, and returns the steady time of the next one.
+  std::uint64_t step();
+  /// Sets the members about groups, and adds its notes.
+  void describe(wire::mirror_link_facts& facts) const;
+
+ private:
+  struct state;
+  std::unique_ptr<state> state_;
+};
+
+/// Makes the groups of the link own that have offsets in these topics, whatever members they have
+/// at the source. With a source their offsets are copied once more; a fail-over has none.
+[[nodiscard]] call_result<> release_groups(const std::string& link,
+                                           std::span<const std::string> topics,
+                                           source_cluster* source, target_cluster& target);
+
+} // namespace lance::cluster::mirror
