@@ -21,6 +21,7 @@
 #include "runtime/check.hpp"
 #include "runtime/nearest.hpp"
 #include "runtime/saved_text.hpp"
+#include "runtime/toml_depth.hpp"
 
 namespace lance::config {
 
@@ -109,6 +110,8 @@ class loader {
     const auto text = runtime::plain_text(saved);
     if (!text)
       return error(name + ": " + text.error());
+    if (const auto line = runtime::too_deep_toml_line(*text))
+      return error(name + ':' + std::to_string(*line) + ": " + std::string{runtime::toml_too_deep});
     toml::table table;
     try {
       table = toml::parse(std::string_view{*text}, name);

@@ -80,6 +80,13 @@ std::string other_value(const key& key) {
 
 } // namespace
 
+TEST_CASE("a key with 200,000 dots is an error, and does not overflow the stack") {
+  std::string text;
+  for (int count = 0; count < 200'000; ++count)
+    text += "a.";
+  says(read(text + "a = 1").errors, {"lance.toml:1", "nested"});
+}
+
 TEST_CASE("the example of the project's description loads verbatim") {
   const auto loaded = read(R"([node]
 id = 1

@@ -15,6 +15,7 @@
 #include "cluster/security/quota.hpp"
 #include "runtime/nearest.hpp"
 #include "runtime/saved_text.hpp"
+#include "runtime/toml_depth.hpp"
 #include "wire/known_settings.hpp"
 #include "wire/retention_rule.hpp"
 #include "wire/topic_names.hpp"
@@ -339,22 +340,6 @@ void read_quota_entry(entry_reader& entry, manifest& into) {
   entry.add_once(into.quotas, limits.identity, {limits, entry.line()});
 }
 
-// The TOML library recurses for each part of a dotted key, and would overflow its stack.
-std::optional<manifest_line> line_with_too_many_dots(std::string_view text) {
-  constexpr std::size_t dots_max = 4'096;
-  manifest_line line = 1;
-  std::size_t dots = 0;
-  for (const char c : text) {
-    if (c == '\n') {
-      ++line;
-      dots = 0;
-    } else if (c == '.' && ++dots > dots_max) {
-      return line;
-    }
-  }
-  return std::nullopt;
-}
-
 manifest_mistakes read_manifest_entries(const toml::table& root, manifest& into) {
   manifest_mistakes mistakes;
   entry_reader top{root, mistakes};
@@ -393,9 +378,8 @@ tried<manifest> parse_manifest(std::string_view bytes, const std::string& file) 
   if (!text)
     return gives_up(exit_code::usage, file + ": " + text.error());
   manifest wanted{.file = file};
-  if (const auto line = line_with_too_many_dots(*text))
-    return gives_up(exit_code::usage,
-                    wanted.place(*line) + "a line has at most 4,096 dots: split it");
+  if (const auto line = runtime::too_deep_toml_line(*text))
+    return gives_up(exit_code::usage, wanted.place(*line) + std::string{runtime::toml_too_deep});
   manifest_mistakes mistakes;
   try {
     mistakes = read_manifest_entries(toml::parse(std::string_view{*text}), wanted);

@@ -82,7 +82,7 @@ TEST_CASE("apply: names the line and the cause of each mistake") {
   };
   check("# YAML\ntopics:\n", "f:2: invalid TOML");
   check("\n[topics]\n", "f:2: begin each entry with [[topics]]");
-  check("\n" + std::string(5'000, '.'), "f:2: a line has at most 4,096 dots");
+  check("\n" + std::string(5'000, '.'), "f:2: keys and values are nested");
   check("[[topic]]", "f:1: unknown key 'topic'; did you mean topics?");
   check("\n[[topics]]", "f:2: the entry needs the key 'name'");
   check(topic_with("replica = 3\nmode = 1"),
