@@ -1,4 +1,5 @@
 // The part of session that notes the client's last error for the list of clients.
+#include "actors/kafka/handlers.hpp"
 #include "actors/kafka/request_table.hpp"
 #include "actors/kafka/session.hpp"
 #include "wire/kafka/error_names.hpp"
@@ -38,6 +39,10 @@ void session::note_error_of(std::int16_t key, error_code code, error_event detai
 
 void session::note_error(std::int16_t code, std::string_view topic, std::string_view group,
                          std::string_view transactional_id) {
+  // Waiting is a normal step of a group's migration, and the mirror's status shows it.
+  if (code == number_of(error_code::coordinator_load_in_progress) &&
+      is_mirrored_group(host_.view(), group))
+    return;
   const bool of_group = topic.empty() && !group.empty();
   note_error_of(head_.key, static_cast<error_code>(code),
                 {.resource = of_group ? to_text(wire::acl_resource::group) : "",

@@ -6,6 +6,7 @@
 
 #include "actors/kafka/handlers.hpp"
 #include "actors/messages/group_logs.hpp"
+#include "actors/messages/mirror_view.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "runtime/released_formats.hpp"
 #include "wire/group_commands.hpp"
@@ -59,6 +60,22 @@ std::vector<std::byte> frame_around(const request_head& head, byte_view message)
   return frame;
 }
 
+// A mirrored group gets COORDINATOR_LOAD_IN_PROGRESS until it has left the source, but sarama
+// retries that only four times. Clients allow a join their rebalance timeout, or 30 s in sarama's
+// case, and the rebalance itself needs a part of that time.
+bool join_waits_for_mirror(request_context& host, const request_head& head,
+                           const join_group_request& join, byte_view reply) {
+  constexpr std::int32_t wait_ms_max = 20'000;
+  if (!is_mirrored_group(host.view(), join.group_id))
+    return false;
+  const auto response =
+      read_message<join_group_response>(head, reply, 0); // An error lists no members.
+  const auto timeout_ms = head.version == 0 ? join.session_timeout_ms : join.rebalance_timeout_ms;
+  const auto wait_ms = static_cast<std::uint64_t>(std::clamp(timeout_ms / 2, 0, wait_ms_max));
+  return response && response->error_code == number_of(error_code::coordinator_load_in_progress) &&
+         host.client_waits(wait_ms * ms_in_ns);
+}
+
 template <class Request, class Response>
 task<std::vector<std::byte>> pass(request_context& host, const request_head& head, byte_view body) {
   result<Request> asked;
@@ -75,6 +92,10 @@ task<std::vector<std::byte>> pass(request_context& host, const request_head& hea
   if (body.size() >= clock_check_bytes)
     co_await host.share_lane(clock_check_bytes);
   const auto reply = co_await host.ask(command::classic_group, std::move(payload));
+  if constexpr (Request::api.key == join_group_request::api.key) {
+    if (reply && join_waits_for_mirror(host, head, *asked, *reply))
+      co_return std::vector<std::byte>{};
+  }
   if (reply)
     co_return frame_around<Response>(head, *reply);
   auto why = wire::kafka::code_of(reply.error().code, subject::group);
@@ -85,6 +106,12 @@ task<std::vector<std::byte>> pass(request_context& host, const request_head& hea
 }
 
 } // namespace
+
+bool is_mirrored_group(const node_view& view, std::string_view group) {
+  const auto& mirrors = view.topics.mirrors();
+  return mirrors != nullptr && !group.empty() && fits(group) &&
+         mirrors->table().link_of_group(group) != nullptr;
+}
 
 task<std::vector<std::byte>> pass_to_group(request_context& host, const request_head& head,
                                            byte_view body) {

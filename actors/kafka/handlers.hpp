@@ -163,8 +163,10 @@ handle_alter_replica_log_dirs(request_context& node,
 handle_list_groups(request_context& node, const wire::kafka::list_groups_request& request);
 [[nodiscard]] task<wire::kafka::delete_groups_response>
 handle_delete_groups(request_context& node, const wire::kafka::delete_groups_request& request);
+/// Returns true if a mirror's link selects the consumer group.
+[[nodiscard]] bool is_mirrored_group(const node_view& view, std::string_view group);
 /// JoinGroup, SyncGroup, Heartbeat and LeaveGroup, which the group's coordinator answers: a whole
-/// frame.
+/// frame. The frame is empty if a JoinGroup waits for a mirror, and the session has to retry it.
 [[nodiscard]] task<std::vector<std::byte>>
 pass_to_group(request_context& node, const wire::kafka::request_head& head, byte_view body);
 [[nodiscard]] task<wire::kafka::describe_groups_response>

@@ -52,11 +52,21 @@ void normalize(request_context& node, const request_head& head, metadata_request
     request.allow_auto_topic_creation = false;
 }
 
-std::string_view group_named_in(const auto& request) noexcept {
+std::string_view failed_group(const auto& request, const auto& /*response*/) noexcept {
   if constexpr (requires { std::string_view{request.group_id}; })
     return request.group_id;
   else
     return {};
+}
+
+// From version 8 on, OffsetFetch has a list of groups.
+std::string_view failed_group(const offset_fetch_request& request,
+                              const offset_fetch_response& response) noexcept {
+  auto group = request.groups.size() == 1 ? request.groups.front().group_id : request.group_id;
+  for (const auto& each : response.groups)
+    if (each.error_code != 0)
+      group = each.group_id;
+  return group;
 }
 
 std::string_view transactional_id_in(const auto& request) noexcept {
@@ -103,7 +113,7 @@ task<encoded_response> decode_and_handle(request_context& node, request_guard& g
     co_await node.share_lane(clock_check_bytes);
   finder(response);
   if (!errors.empty())
-    node.note_error(errors.back(), finder.failed_topic, group_named_in(request),
+    node.note_error(errors.back(), finder.failed_topic, failed_group(request, response),
                     transactional_id_in(request));
   const bool is_long = finder.elements >= long_response_elements;
   for (const auto code : errors) {
@@ -158,6 +168,8 @@ task<encoded_response> handle_at_coordinator(request_context& node, request_guar
     co_return encode_response(node, head, refusal);
   }
   auto frame = co_await pass_to_group(node, head, body);
+  if (frame.empty())
+    co_return frame;
   const std::size_t tags_bytes = head.version >= Response::api.flexible ? 1 : 0;
   const auto message =
       byte_view{frame}.subspan(length_bytes + sizeof head.correlation + tags_bytes);

@@ -264,6 +264,11 @@ task<> session::serve() {
     co_await fetch();
   } else {
     auto response = co_await respond();
+    while (response && response->empty()) { // A JoinGroup waits, and pass_to_group() bounds that.
+      constexpr std::uint64_t join_retry_ns = 250 * ms_in_ns;
+      co_await wait_until(connection_.now_ns() + join_retry_ns);
+      response = co_await respond();
+    }
     if (waits_for_link(host_.view(), head_)) { // The link has ended while other connections ran.
       co_await wait_for_tables();
       response = co_await respond();
