@@ -13,8 +13,6 @@
 
 namespace lance::runtime {
 
-namespace {
-
 void append_utf8(std::string& to, std::uint32_t code) {
   const auto put = [&](std::uint32_t byte) { to += static_cast<char>(byte); };
   if (code < 0x80)
@@ -32,6 +30,8 @@ void append_utf8(std::string& to, std::uint32_t code) {
   put(0x80 | (code >> 6 & 63));
   put(0x80 | (code & 63));
 }
+
+namespace {
 
 // UTF-16 behind its mark.
 text_or_cause from_utf16(std::string_view bytes, bool big_endian) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -31,6 +32,9 @@ inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
     return "it holds zero bytes, so it is no text or in UTF-16: save it as UTF-8";
   return {};
 }
+
+/// Appends a Unicode code point.
+void append_utf8(std::string& to, std::uint32_t code);
 
 /// Text, or the cause as the end of a sentence: "has zero bytes: save it as UTF-8".
 using text_or_cause = tl::expected<std::string, std::string>;

@@ -172,10 +172,11 @@ using crl_ptr = std::unique_ptr<X509_CRL, freed_by<X509_CRL_free>>;
 using key_ptr = std::unique_ptr<EVP_PKEY, freed_by<EVP_PKEY_free>>;
 
 // Blocks of the file that `key` names, or a sentence with the key, the file and the cause.
+// If `pem` is not empty, it replaces the file.
 result<std::vector<pem_block>> read_blocks(const char* key, const std::string& path,
-                                           std::string& why) {
+                                           std::string& why, const std::string& pem) {
   const auto named = std::string{key} + " = \"" + path + "\"";
-  const auto text = read_text_file(path, pem_bytes_max);
+  const auto text = pem.empty() ? read_text_file(path, pem_bytes_max) : result<std::string>{pem};
   if (!text) {
     (void)refuse(why, named + " cannot be read: " + describe_error(text.error()));
     return fail(errc::bad_config);
@@ -209,8 +210,9 @@ bool holds_certificate(const pem_block& block) noexcept {
          block.kind == "TRUSTED CERTIFICATE";
 }
 
-result<> load_chain(SSL_CTX* context, const std::string& path, std::string& why) {
-  const auto blocks = read_blocks("tls.cert", path, why);
+result<> load_chain(SSL_CTX* context, const std::string& path, std::string& why,
+                    const std::string& pem) {
+  const auto blocks = read_blocks("tls.cert", path, why, pem);
   if (!blocks)
     return tl::unexpected{blocks.error()};
   bool own = true;
@@ -233,8 +235,9 @@ result<> load_chain(SSL_CTX* context, const std::string& path, std::string& why)
              : result<>{};
 }
 
-result<> load_key(SSL_CTX* context, const std::string& path, std::string& why) {
-  auto blocks = read_blocks("tls.key", path, why);
+result<> load_key(SSL_CTX* context, const std::string& path, std::string& why,
+                  const std::string& pem) {
+  auto blocks = read_blocks("tls.key", path, why, pem);
   if (!blocks)
     return tl::unexpected{blocks.error()};
   result<> done = refuse(why, "tls.key = \"" + path +
@@ -259,10 +262,11 @@ result<> load_key(SSL_CTX* context, const std::string& path, std::string& why) {
 }
 
 result<> load_pair(SSL_CTX* context, const std::string& cert, const std::string& key,
-                   std::string& why) {
-  if (auto loaded = load_chain(context, cert, why); !loaded)
+                   std::string& why, const std::string& cert_pem = {},
+                   const std::string& key_pem = {}) {
+  if (auto loaded = load_chain(context, cert, why, cert_pem); !loaded)
     return loaded;
-  if (auto loaded = load_key(context, key, why); !loaded)
+  if (auto loaded = load_key(context, key, why, key_pem); !loaded)
     return loaded;
   if (SSL_CTX_check_private_key(context) != 1)
     return refuse(why, "tls.key does not belong to tls.cert (" + library_words() +
@@ -283,8 +287,8 @@ int judge_by_lists(int good, X509_STORE_CTX* chain) {
 
 // What is in the file is believed: an authority whose own issuer is not there as well.
 result<> load_authorities(SSL_CTX* context, const std::string& path, bool for_clients,
-                          std::string& why) {
-  const auto blocks = read_blocks("tls.ca", path, why);
+                          std::string& why, const std::string& pem = {}) {
+  const auto blocks = read_blocks("tls.ca", path, why, pem);
   if (!blocks)
     return tl::unexpected{blocks.error()};
   auto* store = SSL_CTX_get_cert_store(context);
@@ -488,13 +492,16 @@ tls_context::make_client(const tls_client_settings& settings, std::string& why) 
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, &judge_by_lists);
   if (settings.ca.empty())
     SSL_CTX_set_default_verify_paths(context);
-  else if (auto loaded = load_authorities(context, settings.ca, false, why); !loaded)
+  else if (auto loaded = load_authorities(context, settings.ca, false, why, settings.ca_pem);
+           !loaded)
     return tl::unexpected{loaded.error()};
   if (settings.cert.empty() != settings.key.empty())
     return tl::unexpected{
         refuse(why, "tls.cert and tls.key belong together: set both or neither").error()};
   if (!settings.cert.empty())
-    if (auto loaded = load_pair(context, settings.cert, settings.key, why); !loaded)
+    if (auto loaded = load_pair(context, settings.cert, settings.key, why, settings.cert_pem,
+                                settings.key_pem);
+        !loaded)
       return tl::unexpected{loaded.error()};
   SSL_CTX_set_cipher_list(context, std::string{tls_default_ciphers}.c_str());
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL_STORE);

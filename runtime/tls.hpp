@@ -68,6 +68,10 @@ struct tls_client_settings {
   std::string key = {};         ///< path of its private key, PEM; goes with cert
   std::string server_name = {}; ///< empty: the host that is dialled
   tls_version min_version = tls_version::v1_2;
+  /// Contents in place of the files. With one, `ca`, `cert` or `key` is only its name in errors.
+  std::string ca_pem = {};
+  std::string cert_pem = {};
+  std::string key_pem = {};
 };
 
 /// Only AEAD suites with ephemeral keys.

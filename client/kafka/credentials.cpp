@@ -4,11 +4,16 @@
 #include <array>
 #include <cctype>
 #include <charconv>
+#include <filesystem>
 #include <utility>
 
 #include <toml++/toml.h>
 
+#include "client/kafka/client_properties.hpp"
+#include "client/net/tls_dialer.hpp"
+#include "runtime/java_properties.hpp"
 #include "runtime/saved_text.hpp"
+#include "runtime/toml_depth.hpp"
 #include "wire/mirror_rows.hpp"
 
 namespace lance::client::kafka {
@@ -16,34 +21,24 @@ namespace lance::client::kafka {
 namespace {
 
 constexpr std::size_t credentials_bytes_max = 64 * KiB;
-/// The parser recurses for each dot of a key, and no valid file has a long line.
-constexpr std::size_t credentials_line_bytes_max = 4 * KiB;
+/// The largest bundles of CA certificates have 1 MiB.
+constexpr std::size_t store_bytes_max = 4 * MiB;
 
 tl::unexpected<failure> flaw_in_line(std::size_t line, const std::string& sentence) {
   return refuse(errc::bad_config, "line " + std::to_string(line) + ": " + sentence);
 }
 
 outcome<toml::table> credentials_table(std::string_view text) {
-  for (std::size_t begin = 0, line = 1; begin < text.size(); ++line) {
-    const auto end = std::min(text.find('\n', begin), text.size());
-    if (end - begin > credentials_line_bytes_max)
-      return flaw_in_line(line, "a line has at most 4,096 bytes");
-    begin = end + 1;
-  }
+  if (const auto line = runtime::too_deep_toml_line(text))
+    return flaw_in_line(*line, std::string{runtime::toml_too_deep});
   try {
     return toml::parse(text);
   } catch (const toml::parse_error& broken) {
     // The parser's description quotes the file, which may be the password.
-    return flaw_in_line(broken.source().begin.line, "this is not TOML: write key = \"value\"");
+    return flaw_in_line(broken.source().begin.line,
+                        "this is not TOML: write key = \"value\", or name Kafka's "
+                        "client.properties NAME.properties");
   }
-}
-
-std::optional<sasl_mechanism> mechanism_named(std::string_view name) {
-  using enum sasl_mechanism;
-  for (const auto each : {plain, scram_sha_256, scram_sha_512})
-    if (name == name_of(each))
-      return each;
-  return std::nullopt;
 }
 
 std::string lower_case_host(std::string_view host) {
@@ -73,21 +68,6 @@ std::optional<endpoint> broker_pattern_in(std::string_view text) {
   return pattern;
 }
 
-// Returns an empty list if an element is invalid.
-std::vector<endpoint> broker_patterns_in(std::string_view list) {
-  constexpr std::string_view separators = ", ";
-  std::vector<endpoint> patterns;
-  for (auto begin = list.find_first_not_of(separators); begin != std::string_view::npos;) {
-    const auto end = list.find_first_of(separators, begin);
-    auto pattern = broker_pattern_in(list.substr(begin, end - begin));
-    if (!pattern)
-      return {};
-    patterns.push_back(*std::move(pattern));
-    begin = list.find_first_not_of(separators, end);
-  }
-  return patterns;
-}
-
 // With as many dots on both sides, no `*` can stand for one. A pattern for addresses must not fit a
 // name: `10.1.*.*` is not meant for the owner of the domain in `10.1.example.com`.
 bool broker_fits(const endpoint& pattern, const endpoint& where) {
@@ -112,7 +92,35 @@ outcome<> check_complete(const credentials& read) {
   return {};
 }
 
+// No valid TOML file has this key, and each valid client.properties has it.
+bool holds_client_properties(std::string_view text) {
+  const auto properties = runtime::parse_java_properties(text);
+  return properties && properties->contains("security.protocol");
+}
+
 } // namespace
+
+std::optional<sasl_mechanism> mechanism_named(std::string_view name) {
+  using enum sasl_mechanism;
+  for (const auto each : {plain, scram_sha_256, scram_sha_512})
+    if (name == name_of(each))
+      return each;
+  return std::nullopt;
+}
+
+std::vector<endpoint> broker_patterns_in(std::string_view list) {
+  constexpr std::string_view separators = ", ";
+  std::vector<endpoint> patterns;
+  for (auto begin = list.find_first_not_of(separators); begin != std::string_view::npos;) {
+    const auto end = list.find_first_of(separators, begin);
+    auto pattern = broker_pattern_in(list.substr(begin, end - begin));
+    if (!pattern)
+      return {};
+    patterns.push_back(*std::move(pattern));
+    begin = list.find_first_not_of(separators, end);
+  }
+  return patterns;
+}
 
 std::string_view name_of(sasl_mechanism mechanism) noexcept {
   constexpr std::array<std::string_view, 4> names{"", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"};
@@ -124,7 +132,7 @@ outcome<credentials> parse_credentials(std::string_view text, const std::string&
   if (!table)
     return tl::unexpected{table.error()};
   credentials read;
-  tls_options tls;
+  runtime::tls_client_settings tls;
   std::string mechanism;
   std::string brokers;
   std::optional<bool> wants_tls;
@@ -184,19 +192,33 @@ outcome<credentials> read_credentials(const std::string& directory, const std::s
   if (directory.empty())
     return refuse(errc::bad_config, "this node has no mirror.credentials_dir: set it to the "
                                     "directory of " +
-                                        name + ".toml");
-  const auto path = directory + '/' + name + ".toml";
+                                        name + ".toml or " + name + ".properties");
+  const auto stem = directory + '/' + name;
+  std::error_code ignored; // Reading the file reports the cause.
+  const bool has_toml = std::filesystem::exists(stem + ".toml", ignored);
+  const bool has_properties = std::filesystem::exists(stem + ".properties", ignored);
+  if (has_toml && has_properties)
+    return refuse(errc::bad_config,
+                  stem + ".toml and " + name + ".properties both exist: remove one");
+  const auto path = stem + (has_properties ? ".properties" : ".toml");
   const auto text = runtime::read_saved_file(path, credentials_bytes_max);
   if (!text)
-    return refuse(errc::bad_config, text.error());
-  auto read = parse_credentials(*text, directory);
+    return refuse(errc::bad_config,
+                  text.error() +
+                      (has_toml || has_properties ? "" : " (also tried " + name + ".properties)"));
+  const auto load = [&](const std::string& store) {
+    return runtime::read_text_file(std::filesystem::path{directory} / store, store_bytes_max);
+  };
+  auto read = has_properties || holds_client_properties(*text)
+                  ? parse_client_properties(*text, load)
+                  : parse_credentials(*text, directory);
   if (!read)
     read.error().sentence.insert(0, path + ": ");
   return read;
 }
 
 dialer dialer_for(const credentials& login, const dialer& plain) {
-  return [brokers = login.brokers, dial = login.tls ? secure_dialer(*login.tls, plain) : plain](
+  return [brokers = login.brokers, dial = login.tls ? tls_dialer(*login.tls, plain) : plain](
              const endpoint& where, deadline until) -> outcome<std::unique_ptr<transport>> {
     const auto fits = [&](const endpoint& each) { return broker_fits(each, where); };
     if (!brokers.empty() && std::ranges::none_of(brokers, fits))

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/net/connection.hpp"
+#include "client/net/tls_dialer.hpp"
 #include "runtime/file_stamp.hpp"
 #include "runtime/tls.hpp"
 #include "runtime/types.hpp"
@@ -202,7 +203,7 @@ class secure_transport final : public transport {
 // The files and what was made of them; shared by the copies of a dialer.
 class context_source {
  public:
-  explicit context_source(tls_options options) : options_(std::move(options)) {}
+  explicit context_source(runtime::tls_client_settings options) : options_(std::move(options)) {}
 
   outcome<std::shared_ptr<const tls_context>> current() {
     const std::scoped_lock lock{guard_};
@@ -210,11 +211,7 @@ class context_source {
     if (context_ != nullptr && now == seen_)
       return context_;
     std::string why;
-    auto made = tls_context::make_client({.ca = options_.ca,
-                                          .cert = options_.cert,
-                                          .key = options_.key,
-                                          .server_name = options_.server_name},
-                                         why);
+    auto made = tls_context::make_client(options_, why);
     if (made) {
       context_ = std::move(*made);
       seen_ = now;
@@ -230,7 +227,7 @@ class context_source {
     return {stamp::of(options_.ca), stamp::of(options_.cert), stamp::of(options_.key)};
   }
 
-  const tls_options options_;
+  const runtime::tls_client_settings options_;
   std::mutex guard_;
   std::shared_ptr<const tls_context> context_;
   std::array<stamp, 3> seen_;
@@ -258,7 +255,15 @@ bool speaks_tls(const endpoint& where, deadline until) {
 std::function<outcome<std::unique_ptr<transport>>(const endpoint&, deadline)>
 secure_dialer(tls_options options,
               std::function<outcome<std::unique_ptr<transport>>(const endpoint&, deadline)> plain) {
-  auto source = std::make_shared<context_source>(std::move(options));
+  return tls_dialer({.ca = std::move(options.ca),
+                     .cert = std::move(options.cert),
+                     .key = std::move(options.key),
+                     .server_name = std::move(options.server_name)},
+                    std::move(plain));
+}
+
+dialer tls_dialer(runtime::tls_client_settings settings, dialer plain) {
+  auto source = std::make_shared<context_source>(std::move(settings));
   return [source, plain = std::move(plain)](const endpoint& where,
                                             deadline until) -> outcome<std::unique_ptr<transport>> {
     auto context = source->current();

@@ -143,7 +143,7 @@ registry:
 
 # Mirrors copy topics from Kafka or another LANCE. The source also needs networkPolicy.extraEgress.
 mirror:
-  # The Secret has a key NAME.toml for each source, and the certificates that these files name.
+  # The Secret has NAME.toml or NAME.properties for each source, and the files that these name.
   credentialsSecret: ""
   # Links may connect to these hosts, addresses and networks. An empty list allows public addresses.
   targets: []

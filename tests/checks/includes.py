@@ -89,7 +89,7 @@ FOREIGN = {
     "liburing.h": ["runtime/uring.cpp"],
     "numa*.h": ["runtime/numa.cpp"],
     "openssl/*": ["runtime/tls.cpp", "runtime/secret.cpp", "runtime/scram.cpp", "runtime/md5.cpp",
-                  "actors/auth/signing_keys.cpp"],
+                  "runtime/key_store.cpp", "actors/auth/signing_keys.cpp"],
     "prometheus/*": ["runtime/metrics.cpp", "actors/kafka/request_metrics.cpp"],
     "lz4*.h": ["wire/compress.cpp", "wire/kafka/expander.cpp"],
     "snappy-c.h": ["wire/kafka/expander.cpp"],

@@ -378,6 +378,12 @@ def texts():
     for name, text in (("scram", b'mechanism = "SCRAM-SHA-256"\nuser = "ann"\npassword = "pw"\n'),
                        ("certificate", b'tls = true\nca = "/ca"\ncert = "c"\nkey = "k"\n')):
         yield "kafka_credentials", name, text
+    jaas = b'a.PlainLoginModule /* c */ required username=ann password="\\u00e9\\\\101";'
+    yield "kafka_properties", "jaas", jaas
+    yield "kafka_properties", "plain", (b"security.protocol=SASL_SSL\r\nsasl.mechanism: PLAIN\n"
+                                        b"brokers=k-*:1\nsasl.jaas.config=\\\n  " + jaas)
+    yield "kafka_properties", "pem", (b"security.protocol=SSL\nssl.ca.pem=-----BEGIN CERTIFICATE"
+                                      b"----- AAAA -----END CERTIFICATE-----\n")
     partition = struct.pack(">ihqqq", 0, 0, 9, 9, 0)
     by_name = (struct.pack(">iihiih", 1, 0, 0, 0, 1, 1) + b"t" + struct.pack(">i", 1) + partition
                + struct.pack(">iii", 0, -1, 8) + b"records!")

@@ -40,7 +40,7 @@ TEST_CASE("kafka credentials: an error names the flaw and never a value") {
       {"brokers = \"!hunter2\"", "the key brokers is a list"},
       {"brokers = \",\"", "the key brokers is a list"},
       {"tls = false\nca = \"hunter2\"", "tls = false excludes"},
-      {"\n" + std::string(5000, 'a'), "line 2: a line has at most"}};
+      {"\n" + std::string(5000, '.'), "line 2: keys and values are nested"}};
   for (const auto& each : cases) {
     const auto read = parse_credentials(each.first, "/d");
     REQUIRE_FALSE(read);
