@@ -147,6 +147,7 @@ if(LANCE_PROGRAMS)
   add_subdirectory(fault)
   add_subdirectory(kafka)
   add_subdirectory(mix)
+  add_subdirectory(procedures)
   add_subdirectory(soak)
 endif()
 

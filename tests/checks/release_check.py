@@ -33,7 +33,9 @@ PARTS = {
     "differences": ["kafka --differences"],
     "suites": ["kafka --suite kgo", "kafka --suite librdkafka", "kafka --suite kafka-python"],
     "frameworks": ["kafka --frameworks --nodes 3"],
-    "mirrors": ["kafka --mirror", "bench --only mirror --check"],
+    "mirrors": ["kafka --mirror", "bench --only mirror --check",
+                *(f"procedures --minutes 10 --source {source} --every-step"
+                  for source in ("lance", "kafka"))],
     "remote": ["remote", "kafka --remote", "bench --only remote --check"],
     "simulation": ["sim --seeds 1000", "sim --cluster --seeds 20000",
                    "sim --cluster --disks --seeds 10000", "sim --groups --seeds 100000",
