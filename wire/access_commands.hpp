@@ -98,6 +98,7 @@ struct access_description {
   std::optional<bool> password_matches{};
   /// The caller does not see all stored entries of these kinds: topics, quotas.
   std::vector<std::string> hidden{};
+  std::vector<rule_facts> file_rules{}; ///< The rules in `auth.acl` of the node that answers.
   static void layout(auto& self, auto& io) {
     io("tokens", self.tokens);
     io("rules", self.rules);
@@ -108,6 +109,7 @@ struct access_description {
     io("password_salt", self.password_salt, {.sparse = true});
     io("password_matches", self.password_matches, {.sparse = true});
     io("hidden", self.hidden, {.sparse = true});
+    io("file_rules", self.file_rules, {.sparse = true});
   }
   friend bool operator==(const access_description&, const access_description&) = default;
 };

@@ -1,6 +1,6 @@
 // A topic may name consumer groups for which its retention waits (`lnc topic set --keep-for`). The
-// list is stored as a setting. Kafka has no such setting, so its clients neither see nor change it:
-// a mirror would otherwise copy the name to a broker that rejects it.
+// list is stored as a setting. Kafka has no such setting, so its clients cannot change it, and see
+// it only if they ask for it by name: MirrorMaker would copy it to a broker that rejects it.
 //
 // The functions are pure, so any thread may call them.
 #pragma once

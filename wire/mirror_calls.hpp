@@ -55,6 +55,32 @@ struct mirror_excess {
   static void layout(auto& self, auto& io) { io.all(self.topic, self.beyond_fork); }
 };
 
+/// The source has given the offsets from `from` to below `end` to forwarded batches.
+struct forwarded_range {
+  std::uint32_t partition = 0;
+  std::int64_t from = 0;
+  std::int64_t end = 0;
+  static void layout(auto& self, auto& io) { io.all(self.partition, self.from, self.end); }
+  friend bool operator==(const forwarded_range&, const forwarded_range&) = default;
+};
+struct mirror_forwarding {
+  std::string topic{};
+  mirror_error error{};                  ///< Why the topic's last batches have failed.
+  std::vector<forwarded_range> ranges{}; ///< The ranges since the previous report.
+  static void layout(auto& self, auto& io) { io.all(self.topic, self.error, self.ranges); }
+};
+struct mirror_group_list {
+  std::vector<mirror_group_status> groups{};
+  std::uint64_t more = 0;
+  static void layout(auto& self, auto& io) { io.all(self.groups, self.more); }
+};
+/// An addition to a report needs format level 6.
+struct mirror_report_addition {
+  std::vector<mirror_forwarding> forwarding{};
+  std::vector<mirror_group_list> groups{}; ///< Only the leader of `__meta` sends one element.
+  static void layout(auto& self, auto& io) { io.all(self.forwarding, self.groups); }
+};
+
 /// ReportMirror (68) goes to the leader of `__meta` each second, and at once after a change of a
 /// row. A report adds to the earlier ones. The answer is empty.
 struct mirror_report {
@@ -64,8 +90,10 @@ struct mirror_report {
   std::vector<std::string> refused_names{};
   std::vector<mirror_link_facts> facts{}; ///< Only the link's own thread sends one element.
   std::vector<mirror_excess> excess{};
+  std::vector<mirror_report_addition> additions{};
   static void layout(auto& self, auto& io) {
     io.all(self.link, self.node, self.topics, self.refused_names, self.facts, self.excess);
+    io.tail(self.additions);
   }
 };
 
@@ -161,9 +189,15 @@ struct mirror_log_state {
 
 enum class mirror_group_verb : std::uint8_t {
   inspect, ///< The coordinator only answers.
-  copy,    ///< The offsets replace those of the same partitions, unless the group is own.
-  release, ///< One write copies the offsets as `copy` does, and makes the group own for good.
+  copy,    ///< The offsets replace those of the same partitions. Only a merge changes an own group.
+  release, ///< One write copies the offsets as `copy` does, and makes the group own.
   restore, ///< A recopy sets the offsets of an own group.
+};
+/// The source has this offset, from which a copied one was derived.
+struct mirror_source_offset {
+  std::int64_t offset = -1; ///< -1 removes the copied offset.
+  bool lowered = false;     ///< The log here has not reached the offset yet.
+  static void layout(auto& self, auto& io) { io.all(self.offset, self.lowered); }
 };
 struct mirror_group_change {
   std::string group{};
@@ -174,10 +208,20 @@ struct mirror_group_change {
   /// A release then holds only for a group that was never copied, or whose last copy was complete
   /// and found it empty.
   bool source_away = false;
+  /// The coordinator decides for each partition (cluster/groups/offset_merge.hpp). This flag and
+  /// the next members need format level 6.
+  bool merges = false;
+  /// The sender knew that the group is own before it read the source. Other changes may be older
+  /// than the group's release, and leave an own group alone.
+  bool knows_own = false;
+  std::vector<mirror_source_offset> sources{}; ///< One element for each of `offsets`.
   static void layout(auto& self, auto& io) {
     io(self.group);
     io(self.verb, up_to(mirror_group_verb::restore));
-    io.all(self.lowered, self.empty_at_source, self.offsets, self.source_away);
+    io.all(self.lowered, self.empty_at_source, self.offsets);
+    io.flags({}, self.source_away, self.merges, self.knows_own);
+    if (self.merges)
+      io(self.sources);
   }
 };
 
@@ -189,10 +233,25 @@ struct mirror_groups_request {
   std::vector<mirror_group_change> changes{};
   static void layout(auto& self, auto& io) { io.all(self.log, self.link, self.changes); }
 };
+/// The coordinator answers a change that merges with these facts.
+struct mirror_merged_group {
+  std::string group{};
+  bool is_idle = true;      ///< The group has neither members nor offsets in an open transaction.
+  bool is_deferred = false; ///< The change has to be repeated, because the group is not idle.
+  /// `inspect`: the copied offsets. Otherwise those that the change lacks, and may remove.
+  std::vector<mirror_offset> copied{};
+  static void layout(auto& self, auto& io) {
+    io.all(self.group, self.is_idle, self.is_deferred, self.copied);
+  }
+};
 struct mirror_groups_state {
   std::vector<std::string> own{};    ///< These groups of the request are own.
   std::vector<std::string> wanted{}; ///< A client lately joined or committed in these, and waits.
-  static void layout(auto& self, auto& io) { io.all(self.own, self.wanted); }
+  std::vector<mirror_merged_group> merged{};
+  static void layout(auto& self, auto& io) {
+    io.all(self.own, self.wanted);
+    io.tail(self.merged);
+  }
 };
 
 } // namespace lance::wire

@@ -63,11 +63,14 @@ struct describe_mirrors_request {
   std::vector<std::string> topics{}; ///< Without patterns the answer has all topics.
   bool partitions = false;           ///< Otherwise both lists `partitions` of a topic are empty.
   std::string after{};               ///< The page begins behind the topic with this name.
+  /// Without this option, which needs format level 6, a link lists only its groups with a detail.
+  bool groups = false;
   static void layout(auto& self, auto& io) {
     io("link", self.link, {.bytes_max = mirror_name_bytes_max});
     io("topics", self.topics, {.bytes_max = 300, .count_max = 10'000});
     io("partitions", self.partitions);
     io("after", self.after, {.bytes_max = 255});
+    io("groups", self.groups, {.sparse = true});
   }
 };
 
@@ -93,7 +96,7 @@ struct mirror_progress {
 struct mirror_note {
   std::string subject{}; ///< Examples are `topic orders`, `group billing`, `user ann` and `acls`.
   mirror_error error{};  ///< The cause is `none` for a remark.
-  bool blocks = false;   ///< The command that was tried would fail.
+  bool blocks = false;   ///< The command of a dry run would fail, or else `status --check` does.
   static void layout(auto& self, auto& io) {
     io("subject", self.subject, {.bytes_max = mirror_text_bytes_max});
     io("trouble", self.error);
@@ -130,14 +133,48 @@ struct mirror_link_facts {
   friend bool operator==(const mirror_link_facts&, const mirror_link_facts&) = default;
 };
 
+enum class mirror_group_state : std::uint8_t { copied, waiting, own, split, not_copied };
+[[nodiscard]] constexpr std::array<std::string_view, 5> words_of(mirror_group_state) noexcept {
+  return {"copied", "waiting", "own", "split", "not_copied"};
+}
+
+struct mirror_group_status {
+  std::string name{};
+  mirror_group_state state{};
+  std::int64_t copied_ms = 0; ///< The source had the copied offsets at this time.
+  std::string detail{};       ///< Why the group waits, or which of its offsets are not copied.
+  bool blocks = false;        ///< The group would skip or repeat records here.
+  static void layout(auto& self, auto& io) {
+    io("name", self.name);
+    io("state", self.state);
+    io("copied_ms", self.copied_ms);
+    io("detail", self.detail, {.bytes_max = mirror_text_bytes_max});
+    io("blocks", self.blocks);
+  }
+};
+
 struct mirror_link_status {
   mirror_link link{};
   mirror_link_facts facts{};
-  std::vector<std::string> refused_names{}; ///< Clients lately tried to create these topics.
+  std::vector<std::string> refused_names{};  ///< Clients lately tried to create these topics.
+  std::vector<mirror_group_status> groups{}; ///< The groups that block come first.
+  std::uint64_t more_groups = 0;             ///< Number of groups for which the list had no room.
   static void layout(auto& self, auto& io) {
     io("link", self.link);
     io("facts", self.facts);
     io("refused_names", self.refused_names);
+    io("groups", self.groups);
+    io("more_groups", self.more_groups);
+  }
+};
+
+/// A direct write is one that the source has taken, and that no node here has forwarded.
+struct mirror_direct_writes {
+  std::int64_t checked_end = -1; ///< All direct writes below this offset are known.
+  std::int64_t direct_end = -1;  ///< The offset after the last direct write.
+  static void layout(auto& self, auto& io) {
+    io("checked_end", self.checked_end);
+    io("direct_end", self.direct_end);
   }
 };
 
@@ -150,6 +187,9 @@ struct mirror_topic_status {
   std::uint64_t beyond_fork = 0;      ///< The member counts the source's offsets beyond the forks.
   std::uint64_t jumped = 0;           ///< The member counts sequences skipped after a fail-over.
   std::vector<mirror_progress> partitions{};
+  std::int64_t direct_write_ms = 0; ///< Time of the last direct write since `observed_ms`.
+  std::int64_t observed_ms = 0;
+  std::vector<mirror_direct_writes> direct_writes{}; ///< One element for each of `partitions`.
   static void layout(auto& self, auto& io) {
     io("row", self.row);
     io("partition_count", self.partition_count);
@@ -159,6 +199,9 @@ struct mirror_topic_status {
     io("beyond_fork", self.beyond_fork);
     io("jumped", self.jumped);
     io("partitions", self.partitions);
+    io("direct_write_ms", self.direct_write_ms);
+    io("observed_ms", self.observed_ms);
+    io("direct_writes", self.direct_writes, {.sparse = true});
   }
 };
 
@@ -176,14 +219,18 @@ struct mirror_list {
 };
 
 enum class mirror_question : std::uint8_t {
-  survey,      ///< `mirror_survey` says what `link`, which need not exist, would copy.
-  return_plan, ///< `mirror_survey` says what a return of `topic` would do.
-  has_topic,   ///< `mirror_survey` lists `topic` if the source has it. Any user may ask.
-  missing,     ///< `missing_page` has the next batches of `topic` and `partition`.
-  refresh,     ///< The link copies topics and ACLs now. An empty `mirror_survey` answers at once.
+  survey,       ///< `mirror_survey` says what `link`, which need not exist, would copy.
+  return_plan,  ///< `mirror_survey` says what a return of `topic` would do.
+  has_topic,    ///< `mirror_survey` lists `topic` if the source has it. Any user may ask.
+  missing,      ///< `missing_page` has the next batches of `topic` and `partition`.
+  refresh,      ///< The link copies topics and ACLs now. An empty `mirror_survey` answers at once.
+  forward_plan, ///< `mirror_survey` names those of the topics `names` that cannot be forwarded.
+  rollback,     ///< The source gets the offsets of the groups `names`. Each group gets a note.
+  translate,    ///< `translated_offset` has the place of the source's byte offset `from`.
 };
-[[nodiscard]] constexpr std::array<std::string_view, 5> words_of(mirror_question) noexcept {
-  return {"survey", "return_plan", "has_topic", "missing", "refresh"};
+[[nodiscard]] constexpr std::array<std::string_view, 8> words_of(mirror_question) noexcept {
+  return {"survey",  "return_plan",  "has_topic", "missing",
+          "refresh", "forward_plan", "rollback",  "translate"};
 }
 
 /// AskMirror (67) makes the leader of `__meta` ask the source, because only nodes have credentials.
@@ -194,6 +241,7 @@ struct ask_mirror_request {
   std::uint32_t partition = 0;
   std::int64_t from = -1; ///< The first page has -1, and each other the `next` of the previous one.
   bool renumber = false;
+  std::vector<std::string> names{};
   static void layout(auto& self, auto& io) {
     io("question", self.question, {.required = true});
     io("link", self.link, {.required = true});
@@ -201,6 +249,7 @@ struct ask_mirror_request {
     io("partition", self.partition);
     io("from", self.from);
     io("renumber", self.renumber);
+    io("names", self.names, {.sparse = true, .bytes_max = 300, .count_max = 10'000});
   }
 };
 

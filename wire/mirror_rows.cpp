@@ -147,7 +147,8 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
     return "grant the link's user the missing right at the source; lnc mirror create with "
            "--dry-run names all that it needs";
   case mirror_cause::bad_credentials:
-    return "put a valid file NAME.toml into mirror.credentials_dir on each node, or name another "
+    return "put a valid file NAME.toml or NAME.properties into mirror.credentials_dir on each "
+           "node, or name another "
            "one with " +
            option("--credentials NAME");
   case mirror_cause::address_refused:
@@ -182,7 +183,9 @@ std::string mirror_remedy(mirror_cause cause, std::string_view link, std::string
     return "check the partition at the source; then " + copy_or_keep;
   case mirror_cause::batch_too_large:
   case mirror_cause::old_format:
-    return "wait until the source has deleted the batch; then " + copy_or_keep;
+    return "wait until the source has deleted the batch, which a compacted topic does only after "
+           "its keys were written again; then " +
+           copy_or_keep;
   case mirror_cause::too_many_partitions:
     return "a topic has at most 1,024 partitions: leave it out with a pattern that begins with ! "
            "in " +

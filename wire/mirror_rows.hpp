@@ -84,7 +84,9 @@ enum class mirror_state : std::uint8_t { following, forwarding, stopped, sealing
 /// The step says what is left to do, so the next leader of `__meta` continues an operation.
 enum class mirror_step : std::uint8_t {
   none,
-  quieting,  ///< `sealing`: forwarding ends, and the source's ends have to stand still.
+  /// `following` and `forwarding`: a cut-over makes the checks for which no producer has to wait.
+  /// `sealing`: forwarding ends, and the source's ends have to stand still.
+  quieting,
   fencing,   ///< `sealing`: the fence is created, and has to be visible at each leading broker.
   draining,  ///< `sealing`: the logs reach the source's true ends.
   stopping,  ///< `sealing`: the leaders stop and confirm their ends. A fail-over begins here.
@@ -298,6 +300,15 @@ struct mirror_topic {
   [[nodiscard]] bool stores_writes() const noexcept {
     return is_forked() && step != mirror_step::holding;
   }
+  /// Returns true if clients' batches go to the source. That continues when only the copy has
+  /// stopped, and through its recopy.
+  [[nodiscard]] bool forwards() const noexcept {
+    const bool is_interrupted = state == mirror_state::stopped || step == mirror_step::restoring;
+    return !deleted && (is_interrupted ? earlier : state) == mirror_state::forwarding;
+  }
+  [[nodiscard]] bool prepares_cutover() const noexcept {
+    return step == mirror_step::quieting && state != mirror_state::sealing;
+  }
   [[nodiscard]] bool is_fetched() const noexcept {
     if (state == mirror_state::sealing)
       return step != mirror_step::stopping && earlier != mirror_state::stopped;
@@ -306,14 +317,24 @@ struct mirror_topic {
   friend bool operator==(const mirror_topic&, const mirror_topic&) = default;
 };
 
-enum class mirror_mark_kind : std::uint8_t { acl, user, token, quota };
+enum class mirror_mark_kind : std::uint8_t {
+  // The link manages this object, and may therefore change and remove it.
+  acl,
+  user,
+  token,
+  quota,
+  rule,            ///< This kind and the next ones need format level 6.
+  access_state,    ///< Users and rights have `ended` or `resumed` to follow the source.
+  offsets_pending, ///< The offsets of groups in this new topic have not been copied yet.
+  anchor,          ///< A record number with its byte offset at a LANCE source.
+};
 
-/// A mark says that a link has created an object, and may therefore change and remove it.
+/// A mark is a small fact that is stored with a link, and deleted with it.
 struct mirror_mark {
   mirror_mark_kind kind{};
-  std::string key{}; ///< The key of an ACL is its byte layout, and that of the others their name.
+  std::string key{}; ///< The name of the object, or its byte layout if it has no name.
   static void layout(auto& self, auto& io) {
-    io(self.kind, up_to(mirror_mark_kind::quota));
+    io(self.kind, up_to(mirror_mark_kind::anchor));
     io(self.key, {.bytes_max = 4000});
   }
   friend bool operator==(const mirror_mark&, const mirror_mark&) = default;

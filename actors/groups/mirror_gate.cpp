@@ -12,7 +12,7 @@ bool mirror_gate::is_followed(std::string_view group, const cluster::group_origi
     return false;
   const auto& view = topics_.mirrors();
   return topics_.lease().status(now_ns) != tables_status::current ||
-         (view != nullptr && view->table().link_of_group(group) != nullptr);
+         (view != nullptr && cluster::mirror::holds_group(view->table(), group));
 }
 
 bool mirror_gate::awaits_source(std::string_view group, const cluster::group_origin& origin,

@@ -9,6 +9,7 @@
 #include "actors/groups/kafka_messages.hpp"
 #include "actors/messages/mirror_view.hpp"
 #include "cluster/groups/group_sizes.hpp"
+#include "cluster/groups/offset_merge.hpp"
 #include "cluster/mirror/group_gate.hpp"
 #include "runtime/log.hpp"
 
@@ -80,6 +81,45 @@ mirrored_offsets_of(const wire::mirror_group_change& change, const topic_directo
   return offsets;
 }
 
+// A request for all offsets comes from a tool, which does not start to read at them.
+bool asks_for_uncopied_offset(const control_request& request, const cluster::group_table& groups,
+                              const mirror_view* view) {
+  if (request.code != wire::command::get_group_positions || view == nullptr)
+    return false;
+  const auto asked = wire::decode_get_group_positions(request.payload);
+  return asked && std::ranges::any_of(asked->partitions, [&](const auto& at) {
+           const auto* row = view->row_of(at.topic);
+           return row != nullptr &&
+                  cluster::awaits_copied_offset(groups, view->table(), *row, asked->group, at);
+         });
+}
+
+using planned_group_entry = result<std::optional<cluster::group_entry>>;
+
+// Plans a change that does not merge: one of format level 5, of a fail-over, or of a recopy.
+planned_group_entry plan_whole_group(const cluster::group_table& groups,
+                                     const topic_directory& topics,
+                                     const wire::mirror_group_change& change) {
+  auto origin = groups.origin_of(change.group);
+  if (!cluster::mirror::apply_group_change(origin, change))
+    return std::nullopt;
+  auto offsets = mirrored_offsets_of(change, topics);
+  if (!offsets)
+    return fail(errc::forward_failed);
+  const bool restores = change.verb == wire::mirror_group_verb::restore;
+  return groups.plan_copy({change.group, origin, restores, *std::move(offsets)})
+      .map([](auto entry) { return std::optional<cluster::group_entry>{std::move(entry)}; });
+}
+
+std::string why_not_mirrored(errc code) {
+  if (code == errc::forward_failed)
+    return "the coordinator does not know a mirrored topic yet; try again";
+  if (code == errc::throttled)
+    return "an internal log has 10,000 consumer groups, 1,000,000 offsets or 64 MiB of their "
+           "metadata (groups.partitions)";
+  return "the offsets of a consumer group name a partition twice";
+}
+
 } // namespace
 
 bool group_log::hold_for_mirror(const control_request& request, std::string_view group) {
@@ -87,6 +127,12 @@ bool group_log::hold_for_mirror(const control_request& request, std::string_view
   const auto* state = table_.find(group);
   if (topics_.mirrors() == nullptr && (state == nullptr || !state->origin.is_copy()))
     return false;
+  if (asks_for_uncopied_offset(request, table_, topics_.mirrors().get())) {
+    host_.refuse(request.from, errc::log_opening,
+                 "a mirror has yet to copy an offset of the consumer group; try again, and see lnc "
+                 "mirror status");
+    return true;
+  }
   const auto origin = table_.origin_of(group);
   const bool recopied = gate_.awaits_recopy(group);
   if (origin.own && !recopied)
@@ -123,6 +169,7 @@ struct group_log::mirror_call {
   reply_address to;
   std::string link;
   std::vector<std::string> groups;
+  std::vector<wire::mirror_merged_group> merged;
   std::size_t open = 1; ///< The count begins with one for the loop that writes the entries.
   errc refusal{};
   std::string sentence;
@@ -151,22 +198,18 @@ void group_log::write_mirrored(const std::shared_ptr<mirror_call>& call,
                                const wire::mirror_group_change& change) {
   if (!wire::valid_group_name(change.group))
     return call->fail(errc::invalid_name, "a consumer group has an invalid name");
-  auto origin = table_.origin_of(change.group);
-  const bool was_own = origin.own;
-  if (!cluster::mirror::apply_group_change(origin, change))
-    return;
-  auto offsets = mirrored_offsets_of(change, topics_);
-  if (!offsets)
-    return call->fail(errc::forward_failed,
-                      "the coordinator does not know a mirrored topic yet; try again");
-  const bool restores = change.verb == wire::mirror_group_verb::restore;
-  auto planned = table_.plan_copy({change.group, origin, restores, *std::move(offsets)});
+  const bool was_own = table_.origin_of(change.group).own;
+  planned_group_entry planned = fail(errc::forward_failed);
+  if (!change.merges)
+    planned = plan_whole_group(table_, topics_, change);
+  else if (const auto& view = topics_.mirrors())
+    planned = cluster::merge_offsets(table_, *view->tables(), call->link, change)
+                  .map([&](cluster::planned_merge merge) {
+                    call->merged.push_back(std::move(merge.response));
+                    return std::optional<cluster::group_entry>{std::move(merge.entry)};
+                  });
   if (!planned)
-    return call->fail(planned.error().code,
-                      planned.error().code == errc::throttled
-                          ? "an internal log has 10,000 consumer groups, 1,000,000 offsets or 64 "
-                            "MiB of their metadata (groups.partitions)"
-                          : "the offsets of a consumer group name a partition twice");
+    return call->fail(planned.error().code, why_not_mirrored(planned.error().code));
   if (!*planned)
     return;
   cluster::group_entry entry{**std::move(planned)};
@@ -175,11 +218,13 @@ void group_log::write_mirrored(const std::shared_ptr<mirror_call>& call,
   if (bytes > 0 && !admit(change.group, bytes, memory_claim::newcomer))
     return call->fail(errc::throttled, memory_.refusal());
   ++call->open;
-  const bool releases = origin.own && !was_own && !restores;
-  write_counted(std::move(entry), [this, call, group = change.group, releases](const auto& what) {
+  write_counted(std::move(entry), [this, call, group = change.group, was_own](const auto& what) {
     if (!what.made || what.refusal != errc{}) {
       call->fail(errc::forward_failed, "the copy of a consumer group could not be saved");
-    } else if (releases) {
+    } else if (was_own && !table_.origin_of(group).own) {
+      runtime::log(runtime::log_level::info, "mirror_group_rolled_back",
+                   {{"link", call->link}, {"group", group}});
+    } else if (!was_own && table_.origin_of(group).own) {
       gate_.released(group);
       runtime::log(runtime::log_level::info, "mirror_group_released",
                    {{"link", call->link}, {"group", group}});
@@ -194,7 +239,7 @@ void group_log::end_mirrored(mirror_call& call) {
   if (call.refusal != errc{})
     return host_.refuse(call.to, call.refusal, call.sentence);
   const auto is_own = [this](const std::string& group) { return table_.origin_of(group).own; };
-  wire::mirror_groups_state state;
+  wire::mirror_groups_state state{.merged = std::move(call.merged)};
   for (auto& group : call.groups)
     if (is_own(group))
       state.own.push_back(std::move(group));

@@ -230,8 +230,8 @@ bool session::admit_batch(produce_calls::call& call, log_id log, std::size_t byt
     return false;
   if (fault == error_code::none && run_->route.way.at == place::node && sends_to_leader(call, log))
     fault = error_code::not_leader_or_follower;
-  if (fault == error_code::none)
-    choose_mirror_way(log, fault);
+  if (fault == error_code::none && !choose_mirror_way(log, fault))
+    return false;
   if (fault == error_code::none &&
       (bytes > rules.bytes_max || bytes > connection_.client.payload_limit))
     fault = error_code::message_too_large;

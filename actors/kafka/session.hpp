@@ -21,6 +21,7 @@
 #include "actors/kafka/protocols.hpp"
 #include "actors/kafka/request_context.hpp"
 #include "actors/kafka/request_guard.hpp"
+#include "actors/kafka/write_pause.hpp"
 #include "actors/messages/event_limit.hpp"
 #include "actors/net/connection.hpp"
 #include "actors/net/forwarded_batches.hpp"
@@ -192,7 +193,10 @@ class session final : public client_protocol, private request_context, private c
   static constexpr std::string_view mirror_takes_no_batch =
       "the topic is a mirror that takes no such batch now; not stored. See lnc mirror status";
   /// Sets `fault` if the batch has to wait for a cut-over, or notes that it goes to the source.
-  void choose_mirror_way(log_id log, error_code& fault);
+  /// Returns false if the batch has to wait.
+  [[nodiscard]] bool choose_mirror_way(log_id log, error_code& fault);
+  [[nodiscard]] bool is_paused(const wire::mirror_topic& row);
+  [[nodiscard]] bool store_held_batch(const wire::mirror_topic& row);
   /// Returns false if the batch has to wait for the forwarder.
   [[nodiscard]] bool forward_to_source();
   void source_answered(const control_reply& reply);
@@ -247,6 +251,7 @@ class session final : public client_protocol, private request_context, private c
   batch_order order_;
   std::vector<std::uint64_t> half_answered_; ///< tickets of calls whose encoding a turn has ended
   outgoing_batch out_;
+  write_pause write_pause_;
   struct batch_run {
     log_id log;
     batch_route route;

@@ -7,6 +7,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/topic_commands.hpp"
 #include "runtime/released_formats.hpp"
+#include "wire/kept_groups.hpp"
 #include "wire/retention_rule.hpp"
 
 namespace lance::actors::kafka {
@@ -199,8 +200,13 @@ task<topic_outcome<std::vector<setting>>> settings_of_resource(request_context& 
     if (!known)
       co_return tl::unexpected{known.error()};
     auto shown = shown_settings(node, known->policy);
-    if (const auto& keys = resource.configuration_keys; keys && !keys->empty())
+    if (const auto& keys = resource.configuration_keys; keys && !keys->empty()) {
       shown.push_back(shown_retention_rule(known->policy.settings));
+      if (const auto kept = wire::value_of(known->policy.settings, wire::keep_for_setting);
+          !kept.empty())
+        shown.push_back({wire::keep_for_setting, std::string{kept}, wire::setting_type::text,
+                         setting_source::topic});
+    }
     co_return shown;
   }
   if (resource.resource_type != broker_resource_type)

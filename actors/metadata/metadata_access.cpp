@@ -106,6 +106,24 @@ wire::exported_users export_page(const cluster::credentials& users, const std::s
   return page;
 }
 
+// The book has the stored rules and those of the file together.
+std::vector<wire::rule_facts> file_rules_of(const access_book& book,
+                                            const cluster::access_rules& stored) {
+  std::vector<wire::rule_facts> found;
+  if (!book.rules)
+    return found;
+  std::multimap<std::string_view, const cluster::access_rule*> by_identity;
+  for (const auto& rule : stored.rules())
+    by_identity.emplace(rule.identity, &rule);
+  for (const auto& rule : book.rules->rules()) {
+    const auto same = by_identity.equal_range(rule.identity);
+    if (std::none_of(same.first, same.second,
+                     [&](const auto& each) { return *each.second == rule; }))
+      found.push_back({rule.identity, cluster::text_of_rights(rule.rights), rule.topics});
+  }
+  return found;
+}
+
 // Such a quota grants nothing: the node's own limits hold beside it.
 bool limits_client_id(const wire::access_change& asked) {
   const auto* quota = std::get_if<wire::quota_facts>(&asked);
@@ -167,6 +185,8 @@ void metadata_actor::describe_access(const control_request& request) {
   }
   for (const auto& rule : contents_.rights.rules().rules())
     all.rules.push_back({rule.identity, cluster::text_of_rights(rule.rights), rule.topics});
+  if (options_.access != nullptr)
+    all.file_rules = file_rules_of(*options_.access->current(), contents_.rights.rules());
   if (visible.has_right(cluster::rights::describe_quotas) ||
       visible.has_right(cluster::rights::alter_cluster_configs)) {
     for (const auto& [identity, quota] : contents_.rights.quotas())

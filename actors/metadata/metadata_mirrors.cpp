@@ -11,6 +11,7 @@
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/mirror/mirrors_shapes.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
 
@@ -53,6 +54,42 @@ std::function<void()> mirror_event_of(const cluster::mirror::mirrors& table,
                   {"step", wire::to_text(step)},
                   {"cause", wire::to_text(cause)}});
   };
+}
+
+// Removes the names of topics, groups and users that the caller may not describe. What is wrong
+// with them stays visible, so that `status --check` fails for this caller too.
+void hide_names(wire::mirror_link_status& status, const visible_names& visible) {
+  const auto hides_topic = [&](std::string_view name) { return !visible.has(name); };
+  const auto hides_group = [&](std::string_view name) { return !visible.has_group(name); };
+  const auto hide_patterns = [](std::vector<std::string>& patterns, const auto& hides) {
+    for (auto& each : patterns)
+      if (each != "*" && hides(std::string_view{each}.substr(each.starts_with('!') ? 1 : 0)))
+        each = "(hidden)";
+  };
+  hide_patterns(status.link.topics, hides_topic);
+  hide_patterns(status.link.groups, hides_group);
+  auto& facts = status.facts;
+  std::erase_if(status.refused_names, hides_topic);
+  std::erase_if(facts.groups_waiting, hides_group);
+  std::erase_if(facts.groups_split, hides_group);
+  bool hides_failure = false;
+  std::erase_if(facts.notes, [&](const wire::mirror_note& each) {
+    const auto name = each.subject.substr(each.subject.find(' ') + 1);
+    const bool is_shown = (each.subject.starts_with("topic ") && !hides_topic(name)) ||
+                          (each.subject.starts_with("group ") && !hides_group(name));
+    hides_failure = hides_failure || (!is_shown && (each.blocks || each.error.is_set()));
+    return !is_shown;
+  });
+  std::erase_if(status.groups, [&](const wire::mirror_group_status& each) {
+    hides_failure = hides_failure || (each.blocks && hides_group(each.name));
+    return hides_group(each.name);
+  });
+  for (auto& each : status.groups)
+    if (!each.detail.empty() && !visible.has_all_topics())
+      each.detail = "the reason needs the right to describe all topics";
+  if (hides_failure)
+    facts.notes.push_back(
+        {"link", {.detail = "something that you may not describe is not copied"}, true});
 }
 
 } // namespace
@@ -140,7 +177,8 @@ void metadata_actor::mirror_part::change(const control_request& request,
   actor_.in_turn(request.from, [this, to = request.from, asked = std::move(asked)] {
     const auto& tables = actor_.contents_;
     const auto planned = tables.mirrors.plan_change(
-        asked, tables.topics, static_cast<std::int64_t>(actor_.clock_.wall_ns() / ms_in_ns));
+        asked, tables.topics, static_cast<std::int64_t>(actor_.clock_.wall_ns() / ms_in_ns),
+        actor_.directory_.formats().level());
     if (!planned)
       return actor_.refuse(to, planned.error().code, planned.error().sentence);
     if (asked.verb == wire::mirror_verb::create || asked.verb == wire::mirror_verb::set)
@@ -196,7 +234,13 @@ void metadata_actor::mirror_part::describe(const control_request& request,
   list.now_ms = static_cast<std::int64_t>(actor_.clock_.wall_ns() / ms_in_ns);
   for (const auto& [name, link] : table.links())
     if (sees_links && is_asked(name))
-      list.links.push_back(reports_.status_of(*link));
+      list.links.push_back(reports_.status_of(*link, asked.groups && asked.after.empty()));
+  const bool sees_names = caller_has(request, cluster::rights::describe_access);
+  if (!sees_names)
+    for (auto& each : list.links)
+      hide_names(each, visible);
+  // Below this level the nodes do not report what they forward, and it would seem written directly.
+  const bool knows_writes = actor_.directory_.formats().level() >= runtime::migration_level;
   std::size_t bytes = 0;
   for (auto at = table.topics().upper_bound(asked.after); at != table.topics().end(); ++at) {
     const auto& row = *at->second;
@@ -207,11 +251,16 @@ void metadata_actor::mirror_part::describe(const control_request& request,
     if (list.more)
       break;
     auto status = reports_.status_of(row, actor_.contents_.topics, asked.partitions,
-                                     actor_.clock_.steady_ns());
+                                     actor_.clock_.steady_ns(), knows_writes ? list.now_ms : 0);
     if (!visible.has_settings(row.name))
       status.row.left_out.clear();
-    if (!sees_links) { // The sentences name the source's brokers and transactional ids.
+    if (!sees_names) {
       status.row.order.abort_transactions.clear();
+      for (auto* each : {&status.row.error, &status.error})
+        if (each->cause == wire::mirror_cause::open_transactions)
+          each->detail.clear();
+    }
+    if (!sees_links) { // The sentences name the source's brokers.
       status.row.error.detail.clear();
       status.error.detail.clear();
       for (auto& each : status.partitions)
@@ -232,6 +281,10 @@ void metadata_actor::mirror_part::ask(const control_request& request,
     return actor_.refuse(to, errc::not_authorized,
                          "permission denied: asking the source of a mirror takes the right admin "
                          "on all topics");
+  if (asked.question == wire::mirror_question::rollback &&
+      actor_.directory_.formats().level() < runtime::migration_level)
+    return actor_.refuse(to, errc::unsupported,
+                         "a rollback needs a finished upgrade: lnc cluster upgrade --finish");
   if (asked.question == wire::mirror_question::survey) {
     auto why = cluster::mirror::flaw_of_link(asked.link);
     if (why.empty())
@@ -318,8 +371,8 @@ void metadata_actor::mirror_part::refuse_creation(const held_creation& held,
 
 void metadata_actor::mirror_part::begin_update(const update_ref& update) {
   const auto& tables = actor_.contents_;
-  const auto planned =
-      tables.mirrors.plan_update(update->asked, tables.topics, update->answer.refused);
+  const auto planned = tables.mirrors.plan_update(
+      update->asked, tables.topics, update->answer.refused, actor_.directory_.formats().level());
   if (!planned)
     return actor_.refuse(update->to, planned.error().code, planned.error().sentence);
   update->confirmed = !planned->empty();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "actors/mirror/lance_source.hpp"
 #include "actors/mirror/source_calls.hpp"
 #include "actors/mirror/source_fetches.hpp"
 #include "actors/mirror/source_produces.hpp"
@@ -13,7 +14,8 @@ namespace {
 
 class kafka_source final : public cluster::mirror::source_cluster {
  public:
-  kafka_source(const wire::mirror_link& link, const source_means& means) : session_(link, means) {}
+  kafka_source(const wire::mirror_link& link, const source_means& means)
+      : link_(link), means_(means), session_(link, means) {}
 
   call_result<cluster::mirror::source_catalog>
   catalog(std::span<const std::string> topics) override {
@@ -61,6 +63,20 @@ class kafka_source final : public cluster::mirror::source_cluster {
                                            std::int32_t broker) override {
     return read_acls(session_, filter, broker);
   }
+  call_result<std::vector<cluster::mirror::grant>> grants() override {
+    const auto server = connect_to_lance(link_, means_);
+    if (!server)
+      return tl::unexpected{server.error()};
+    auto found = read_grants(**server, true);
+    if (!found)
+      return failed_with(found.error().code == errc::not_authorized ? mirror_cause::not_authorized
+                                                                    : mirror_cause::unreachable,
+                         "the rules of the source: " + found.error().sentence);
+    return *std::move(found);
+  }
+  cluster::mirror::default_access access_without_acls() override {
+    return read_default_access(session_);
+  }
   call_result<> create_acls(std::span<const wire::acl> entries) override {
     return send_create_acls(session_, entries);
   }
@@ -72,8 +88,9 @@ class kafka_source final : public cluster::mirror::source_cluster {
   producers(std::span<const cluster::mirror::source_partition> partitions) override {
     return read_producers(session_, partitions);
   }
-  call_result<std::vector<cluster::mirror::source_transaction>> transactions() override {
-    return coordinators_.transactions();
+  call_result<std::vector<cluster::mirror::source_transaction>>
+  transactions(const cluster::mirror::transaction_filter& filter) override {
+    return coordinators_.transactions(filter);
   }
   call_result<> abort_transaction(const std::string& id) override {
     return coordinators_.abort_transaction(id);
@@ -83,9 +100,9 @@ class kafka_source final : public cluster::mirror::source_cluster {
   call_results<std::uint32_t> members(std::span<const std::string> names) override {
     return coordinators_.members(names);
   }
-  call_results<std::vector<wire::mirror_offset>>
-  group_offsets(std::span<const std::string> names) override {
-    return coordinators_.group_offsets(names);
+  call_results<std::vector<wire::mirror_offset>> group_offsets(std::span<const std::string> names,
+                                                               bool stable) override {
+    return coordinators_.group_offsets(names, stable);
   }
   call_result<> commit(std::span<const wire::mirror_offset> committed) override {
     return coordinators_.commit(committed);
@@ -100,6 +117,8 @@ class kafka_source final : public cluster::mirror::source_cluster {
                                client::deadline::after(span));
   }
 
+  const wire::mirror_link link_;
+  const source_means means_;
   session session_;
   coordinators coordinators_{session_};
   fetches fetches_{session_};

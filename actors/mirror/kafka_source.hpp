@@ -31,6 +31,11 @@ make_kafka_source(const wire::mirror_link& link, const source_means& means);
 survey_source(const wire::mirror_link& link, const source_means& means,
               cluster::mirror::target_cluster& target, client::admin& own);
 
+/// Answers mirror_question::forward_plan. Blocks.
+[[nodiscard]] cluster::mirror::call_result<wire::mirror_survey>
+survey_forwarding(const wire::ask_mirror_request& asked, const source_means& means,
+                  cluster::mirror::target_cluster& target);
+
 /// Copies the users, tokens and quotas of a LANCE source once, and returns notes on what it left
 /// out. Blocks.
 [[nodiscard]] cluster::mirror::call_result<std::vector<wire::mirror_note>>

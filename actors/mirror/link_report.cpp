@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/mirror/link_work.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 
 namespace lance::actors::mirror {
@@ -29,6 +30,9 @@ wire::mirror_link_facts link_facts_of(const link_results& results) {
   facts.access_ms = results.catalog.access_ms;
   facts.notes.insert(facts.notes.begin(), results.catalog.notes.begin(),
                      results.catalog.notes.end());
+  std::ranges::stable_partition(facts.notes, [](const wire::mirror_note& each) {
+    return each.blocks || each.error.is_set();
+  });
   facts.notes.resize(std::min(facts.notes.size(), wire::mirror_link_notes_max));
   return facts;
 }
@@ -53,10 +57,18 @@ class link_reporter {
       made.facts.push_back(link_facts_of(results));
       made.excess = results.excess;
     }
+    const auto forwarded = link_.forwarder->take_outcomes();
+    if (thread_.target().tables()->formats >= runtime::migration_level) {
+      for (const auto& each : forwarded)
+        made.additions.push_back({.forwarding = {each}});
+      if (counted.leads_meta)
+        made.additions.emplace_back().groups.push_back(std::move(results.group_list));
+    }
     show(counted, made);
     log_source(results, counted.leads_meta);
     if (thread_.target().report(made))
       return is_final;
+    link_.forwarder->put_back(forwarded);
     for (const auto& name : made.refused_names)
       link_.board->note_refused_name(link_.name, name);
     return false;
@@ -75,7 +87,7 @@ class link_reporter {
       if (row->link != link_.name || row->deleted)
         continue;
       ++counted.topics[static_cast<std::size_t>(row->state)];
-      if (row->state != wire::mirror_state::forwarding && !link_.forwarder->is_idle(name)) {
+      if (!row->forwards() && !link_.forwarder->is_idle(name)) {
         is_final = false;
         continue;
       }
@@ -88,8 +100,10 @@ class link_reporter {
 
   void show(const mirror_figures& counted, const wire::mirror_report& made) {
     const auto forwarded = link_.forwarder->forwarded_bytes();
+    const auto failures = link_.forwarder->failures();
     link_.metrics.change(link_.name, [&](mirror_figures& figures) {
       figures.forwarded_bytes += forwarded - std::exchange(forwarded_bytes_, forwarded);
+      figures.retries += failures - std::exchange(forward_failures_, failures);
       figures.jumped_records = std::max(figures.jumped_records, counted.jumped_records);
       figures.leads_meta = counted.leads_meta;
       figures.topics = counted.topics;
@@ -120,6 +134,7 @@ class link_reporter {
   link_thread& thread_;
   link_shared& link_;
   std::uint64_t forwarded_bytes_ = 0;
+  std::uint64_t forward_failures_ = 0;
   bool source_fails_ = false;
 };
 

@@ -4,6 +4,8 @@
 #include <system_error>
 #include <utility>
 
+#include "actors/mirror/offset_anchors.hpp"
+#include "cluster/mirror/group_moves.hpp"
 #include "cluster/mirror/return_task.hpp"
 #include "wire/error_reply.hpp"
 
@@ -142,6 +144,12 @@ void link_requests::work_on(link_thread& thread, const queued_request& what) con
     reply(cluster::mirror::plan_return(asked, thread.source(), target));
   else if (asked.question == mirror_question::missing)
     reply(cluster::mirror::find_missing(asked, thread.source(), target));
+  else if (asked.question == mirror_question::forward_plan)
+    reply(survey_forwarding(asked, thread.means(), target));
+  else if (asked.question == mirror_question::rollback)
+    reply(cluster::mirror::roll_back_groups(asked.link, asked.names, thread.source(), target));
+  else if (asked.question == mirror_question::translate)
+    reply(translate_offset(asked, thread.means(), target));
   else
     reply(find_topic(thread.source(), asked.topic));
 }

@@ -73,9 +73,9 @@ void link_runner::set_forwarded(const cluster::mirror::mirror_tables& tables, bo
   std::set<std::string, std::less<>> topics;
   if (tables_current && !is_stopped_)
     for (const auto& [name, row] : tables.table.topics())
-      if (row->link == link_.name && !row->deleted && row->state == wire::mirror_state::forwarding)
+      if (row->link == link_.name && row->forwards())
         topics.insert(name);
-  shared_.forwarder->set_topics(std::move(topics));
+  shared_.forwarder->set_topics(std::move(topics), tables_current && !is_stopped_);
 }
 
 void link_runner::nudge() noexcept {
@@ -86,6 +86,7 @@ void link_runner::nudge() noexcept {
 
 void link_runner::refresh() noexcept {
   shared_.refresh.store(true);
+  shared_.refresh_groups.store(true);
   nudge();
 }
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "actors/mirror/offset_anchors.hpp"
 #include "cluster/mirror/catalog_task.hpp"
 #include "cluster/mirror/group_task.hpp"
 #include "cluster/mirror/return_task.hpp"
@@ -62,7 +63,12 @@ class link_users {
 
   void step(link_thread& thread, const wire::mirror_link& link) {
     auto& target = thread.target();
-    if (link.revision == revision_ && target.steady_ns() < due_ns_)
+    // The last fork ends the following, so a cut-over needs users that are current.
+    const auto tables = target.tables();
+    const bool cuts_over = std::ranges::any_of(tables->table.topics(), [&](const auto& each) {
+      return each.second->link == link.name && each.second->step == wire::mirror_step::quieting;
+    });
+    if (link.revision == revision_ && target.steady_ns() < due_ns_ && !cuts_over)
       return;
     revision_ = link.revision;
     const auto began_ms = target.wall_ms();
@@ -119,6 +125,7 @@ void fetch_for_link(link_thread& thread, link_shared& link) {
 void copy_catalog_for_link(link_thread& thread, link_shared& link) {
   cluster::mirror::catalog_task task{link.name, thread.source(), thread.target()};
   link_users users;
+  anchor_task anchors;
   while (!thread.is_stopped()) {
     if (link.refresh.exchange(false)) {
       task.refresh();
@@ -128,7 +135,10 @@ void copy_catalog_for_link(link_thread& thread, link_shared& link) {
     wire::mirror_link_facts facts;
     task.describe(facts);
     const auto tables = thread.target().tables();
-    if (const auto* row = tables->table.find_link(link.name); row != nullptr && row->users) {
+    const auto* row = tables->table.find_link(link.name);
+    if (row != nullptr && !facts.error.is_set())
+      anchors.step(*row, thread.means(), thread.target());
+    if (row != nullptr && row->users) {
       users.step(thread, *row);
       users.describe(facts);
     }
@@ -143,12 +153,16 @@ void copy_catalog_for_link(link_thread& thread, link_shared& link) {
 void copy_groups_for_link(link_thread& thread, link_shared& link) {
   cluster::mirror::group_task task{link.name, thread.source(), thread.target()};
   while (!thread.is_stopped()) {
+    if (link.refresh_groups.exchange(false))
+      task.refresh();
     const auto next_ns = task.step();
     wire::mirror_link_facts facts;
     task.describe(facts);
+    auto list = task.list();
     if (!thread.is_stopped()) {
       const std::lock_guard lock{link.guard};
       link.results.groups = std::move(facts);
+      link.results.group_list = std::move(list);
     }
     thread.rest_until(next_ns);
   }

@@ -21,6 +21,7 @@ struct link_results {
   std::vector<cluster::mirror::fetched_log> logs{};
   wire::mirror_link_facts catalog{};
   wire::mirror_link_facts groups{};
+  wire::mirror_group_list group_list{};
   std::vector<wire::mirror_excess> excess{};
 };
 
@@ -33,6 +34,7 @@ struct link_shared {
   /// The forwarder is set before the first thread starts. The fetcher's thread stops it.
   std::shared_ptr<source_forwarder> forwarder{};
   std::atomic<bool> refresh{false}; ///< An operator waits for the next round of the catalog.
+  std::atomic<bool> refresh_groups{false};
   std::mutex guard{};
   link_results results{}; ///< `guard` protects the results.
 };

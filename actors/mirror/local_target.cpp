@@ -8,6 +8,7 @@
 
 #include "actors/kafka/transactional_ids.hpp"
 #include "actors/messages/group_logs.hpp"
+#include "actors/mirror/lance_source.hpp"
 #include "actors/mirror/local_target_updates.hpp"
 #include "client/admin/groups.hpp"
 #include "client/admin/mirrors.hpp"
@@ -203,15 +204,30 @@ cluster::mirror::call_result<> local_target::report(const wire::mirror_report& r
   return {};
 }
 
-cluster::mirror::call_result<std::vector<wire::mirror_progress>>
-local_target::progress(const std::string& topic) {
-  auto list = client::describe_mirrors(admin_, {.topics = {topic}, .partitions = true});
+cluster::mirror::call_result<std::vector<wire::mirror_topic_status>>
+local_target::statuses(std::span<const std::string> topics) {
+  constexpr std::size_t named_max = 32; // The leader compares each name with each row.
+  wire::describe_mirrors_request asked{.partitions = true};
+  if (topics.size() <= named_max)
+    asked.topics.assign(topics.begin(), topics.end());
+  auto list = client::describe_mirrors(admin_, std::move(asked));
   if (!list)
     return target_failure(list.error());
-  for (auto& each : list->topics)
-    if (each.row.name == topic)
-      return std::move(each.partitions);
-  return std::vector<wire::mirror_progress>{};
+  std::erase_if(list->topics, [&](const auto& each) {
+    return !std::ranges::binary_search(topics, each.row.name);
+  });
+  return std::move(list->topics);
+}
+
+cluster::mirror::call_result<std::vector<std::string>> local_target::topic_names() {
+  const auto topics = admin_.list_topics();
+  if (!topics)
+    return target_failure(topics.error());
+  std::vector<std::string> names;
+  names.reserve(topics->size());
+  for (const auto& each : *topics)
+    names.push_back(each.name);
+  return names;
 }
 
 // -- logs --------------------------------------------------------------------------------------
@@ -381,6 +397,7 @@ local_target::change_groups(const std::string& link,
       return target_failure(answer.error());
     all.own.insert(all.own.end(), answer->own.begin(), answer->own.end());
     all.wanted.insert(all.wanted.end(), answer->wanted.begin(), answer->wanted.end());
+    all.merged.insert(all.merged.end(), answer->merged.begin(), answer->merged.end());
   }
   for (auto* names : {&all.own, &all.wanted}) {
     std::ranges::sort(*names);
@@ -451,34 +468,48 @@ local_target::import_transactions(std::span<const wire::imported_transaction> tr
 
 // -- ACLs --------------------------------------------------------------------------------------
 
-cluster::mirror::call_result<std::vector<wire::acl>> local_target::acls() {
-  auto stored = admin_.describe_acls();
+cluster::mirror::call_result<std::vector<cluster::mirror::grant>> local_target::grants() {
+  auto stored = read_grants(admin_, false);
   if (!stored)
     return target_failure(stored.error());
   return *std::move(stored);
 }
 
-cluster::mirror::call_result<> local_target::change_acls(std::span<const wire::acl> added,
-                                                         std::span<const wire::acl> removed) {
-  // Each DENY is added first and removed last, so no client has a right between two changes that
-  // it has neither before nor after them.
-  for (const auto& [adds, permission] :
-       {std::pair{true, wire::acl_permission::deny}, std::pair{false, wire::acl_permission::allow},
-        std::pair{true, wire::acl_permission::allow},
-        std::pair{false, wire::acl_permission::deny}}) {
+// Each DENY is added first and removed last. A right is added before the one that it replaces is
+// removed, so that its clients are never refused.
+cluster::mirror::call_result<>
+local_target::change_grants(std::span<const cluster::mirror::grant> added,
+                            std::span<const cluster::mirror::grant> removed) {
+  std::vector<wire::access_change> changes;
+  const auto plan_acls = [&](bool adds, wire::acl_permission permission) {
     std::vector<wire::acl> some;
     for (const auto& each : adds ? added : removed)
-      if (each.permission == permission)
-        some.push_back(each);
-    for (const auto batch : wire::in_batches(some)) {
-      const auto done =
-          adds ? admin_.change_access(wire::added_acls{{batch.begin(), batch.end()}})
-               : admin_.change_access(wire::removed_acls{{batch.begin(), batch.end()}});
-      if (!done)
-        return target_failure(done.error());
-    }
+      if (const auto* entry = std::get_if<wire::acl>(&each);
+          entry != nullptr && entry->permission == permission)
+        some.push_back(*entry);
+    for (const auto batch : wire::in_batches(some))
+      changes.push_back(adds ? wire::access_change{wire::added_acls{{batch.begin(), batch.end()}}}
+                             : wire::removed_acls{{batch.begin(), batch.end()}});
+  };
+  plan_acls(true, wire::acl_permission::deny);
+  plan_acls(true, wire::acl_permission::allow);
+  for (auto& rule : cluster::mirror::rules_in(added))
+    changes.emplace_back(std::move(rule));
+  for (auto& rule : cluster::mirror::rules_in(removed))
+    changes.emplace_back(wire::withdrawn_rights{std::move(rule)});
+  plan_acls(false, wire::acl_permission::allow);
+  plan_acls(false, wire::acl_permission::deny);
+  cluster::mirror::call_result<> outcome;
+  for (const auto& each : changes) {
+    const auto done = admin_.change_access(each);
+    if (done || done.error().code == errc::unknown_member) // The rule is gone already.
+      continue;
+    outcome = target_failure(done.error());
+    // An identity with too many rules must not delay the revocations.
+    if (done.error().code != errc::throttled || !std::holds_alternative<wire::rule_facts>(each))
+      break;
   }
-  return {};
+  return outcome;
 }
 
 } // namespace lance::actors::mirror

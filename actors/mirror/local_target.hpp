@@ -30,8 +30,9 @@ class local_target final : public cluster::mirror::target_cluster {
   cluster::mirror::call_result<wire::mirror_updated>
   update(const wire::mirror_update& changes) override;
   cluster::mirror::call_result<> report(const wire::mirror_report& report) override;
-  cluster::mirror::call_result<std::vector<wire::mirror_progress>>
-  progress(const std::string& topic) override;
+  cluster::mirror::call_result<std::vector<wire::mirror_topic_status>>
+  statuses(std::span<const std::string> topics) override;
+  cluster::mirror::call_result<std::vector<std::string>> topic_names() override;
 
   std::vector<result<wire::mirror_log_state>>
   ask_logs(std::span<const wire::mirror_log_request> requests) override;
@@ -60,9 +61,10 @@ class local_target final : public cluster::mirror::target_cluster {
   cluster::mirror::call_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) override;
 
-  cluster::mirror::call_result<std::vector<wire::acl>> acls() override;
-  cluster::mirror::call_result<> change_acls(std::span<const wire::acl> added,
-                                             std::span<const wire::acl> removed) override;
+  cluster::mirror::call_result<std::vector<cluster::mirror::grant>> grants() override;
+  cluster::mirror::call_result<>
+  change_grants(std::span<const cluster::mirror::grant> added,
+                std::span<const cluster::mirror::grant> removed) override;
 
   [[nodiscard]] client::admin& admin() noexcept { return admin_; }
 

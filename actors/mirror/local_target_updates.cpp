@@ -60,6 +60,8 @@ std::vector<wire::mirror_update> split_update(const wire::mirror_update& whole) 
 std::vector<wire::mirror_report> split_report(const wire::mirror_report& whole) {
   using wire::mirror_report;
   mirror_packer<mirror_report> packer{{.link = whole.link, .node = whole.node}};
+  // The leader takes the facts and the source's ends as signs that these lists are current.
+  packer.add_all(&mirror_report::additions, whole);
   packer.add_all(&mirror_report::facts, whole);
   packer.add_all(&mirror_report::refused_names, whole);
   packer.add_all(&mirror_report::excess, whole);

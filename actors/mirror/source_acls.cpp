@@ -59,6 +59,36 @@ call_result<std::vector<wire::acl>> read_acls(session& source, const wire::acl_f
   return found;
 }
 
+// A broker lists the settings of its authorizer only if its file has them, and hides their values.
+// If it lists `super.users`, it would therefore list the other setting too.
+cluster::mirror::default_access read_default_access(session& source) {
+  using cluster::mirror::default_access;
+  constexpr std::int8_t broker_as_resource = 4;
+  constexpr std::string_view allows_everyone = "allow.everyone.if.no.acl.found";
+  constexpr std::string_view super_users = "super.users";
+  const auto brokers = source.brokers();
+  if (!brokers || brokers->empty())
+    return default_access::unknown;
+  const auto id = std::to_string(brokers->front());
+  protocol::describe_configs_request request;
+  request.resources.push_back({broker_as_resource, id, std::vector{allows_everyone, super_users}});
+  const auto asked = exchange_of(std::move(request));
+  source.ask(brokers->front(), asked);
+  const auto response = decoded<protocol::describe_configs_response>(*asked);
+  auto found = default_access::unknown;
+  if (!response || response->results.empty())
+    return found;
+  for (const auto& each : response->results.front().configs) {
+    if (each.name == allows_everyone)
+      return each.value == "true"    ? default_access::allowed
+             : each.value == "false" ? default_access::denied
+                                     : default_access::unknown;
+    if (each.name == super_users)
+      found = default_access::denied;
+  }
+  return found;
+}
+
 call_result<> send_create_acls(session& source, std::span<const wire::acl> acls) {
   while (!acls.empty()) {
     const auto some = acls.first(std::min(acls.size(), acls_in_request_max));

@@ -26,6 +26,7 @@ read_producers(session& source, std::span<const cluster::mirror::source_partitio
 // The calls for ACLs are in source_acls.cpp.
 [[nodiscard]] call_result<std::vector<wire::acl>>
 read_acls(session& source, const wire::acl_filter& filter, std::int32_t broker);
+[[nodiscard]] cluster::mirror::default_access read_default_access(session& source);
 [[nodiscard]] call_result<> send_create_acls(session& source, std::span<const wire::acl> acls);
 [[nodiscard]] call_result<> send_delete_acls(session& source, std::span<const wire::acl> acls);
 
@@ -37,9 +38,10 @@ class coordinators {
   [[nodiscard]] call_result<std::vector<std::string>> groups();
   [[nodiscard]] call_results<std::uint32_t> members(std::span<const std::string> names);
   [[nodiscard]] call_results<std::vector<wire::mirror_offset>>
-  group_offsets(std::span<const std::string> names);
+  group_offsets(std::span<const std::string> names, bool stable);
   [[nodiscard]] call_result<> commit(std::span<const wire::mirror_offset> offsets);
-  [[nodiscard]] call_result<std::vector<cluster::mirror::source_transaction>> transactions();
+  [[nodiscard]] call_result<std::vector<cluster::mirror::source_transaction>>
+  transactions(const cluster::mirror::transaction_filter& filter);
   [[nodiscard]] call_result<> abort_transaction(const std::string& id);
 
  private:

@@ -1,6 +1,7 @@
 // These calls of a Kafka source ask about consumer groups and transactional ids.
 #include <algorithm>
 #include <set>
+#include <unordered_map>
 
 #include "actors/mirror/source_calls.hpp"
 #include "wire/control.hpp"
@@ -321,7 +322,7 @@ call_results<std::uint32_t> coordinators::members(std::span<const std::string> n
 }
 
 call_results<std::vector<wire::mirror_offset>>
-coordinators::group_offsets(std::span<const std::string> names) {
+coordinators::group_offsets(std::span<const std::string> names, bool stable) {
   call_results<std::vector<wire::mirror_offset>> results(names.size(), unanswered("OffsetFetch"));
   const auto brokers = of_groups(names, results);
   auto batched = protocol::offset_fetch_request::api;
@@ -329,7 +330,7 @@ coordinators::group_offsets(std::span<const std::string> names) {
   const bool many = source_.pool().offers(batched);
   const auto write = [&](const share& part) {
     protocol::offset_fetch_request request{
-        .group_id = names[part.places.front()], .topics = std::nullopt, .require_stable = true};
+        .group_id = names[part.places.front()], .topics = std::nullopt, .require_stable = stable};
     for (const auto name : keys_of(part, names))
       request.groups.push_back({.group_id = name, .topics = std::nullopt});
     auto asked = exchange_of(std::move(request));
@@ -387,29 +388,46 @@ call_result<> coordinators::commit(std::span<const wire::mirror_offset> offsets)
   return {};
 }
 
-call_result<std::vector<cluster::mirror::source_transaction>> coordinators::transactions() {
-  std::vector<cluster::mirror::source_transaction> found;
+call_result<std::vector<cluster::mirror::source_transaction>>
+coordinators::transactions(const cluster::mirror::transaction_filter& filter) {
+  if (source_.brokers() && !source_.pool().offers(protocol::list_transactions_request::api))
+    return failed_with(mirror_cause::old_format, "Kafka before 3.0 does not list transactions");
+  std::vector<cluster::mirror::source_transaction> listed;
+  std::unordered_map<std::string, std::int32_t> coordinator_of;
   std::size_t bytes = 0;
-  const auto describe = [&](std::int32_t broker,
-                            const protocol::list_transactions_response& listed) -> call_result<> {
-    std::set<std::string_view> ids;
-    for (const auto& each : listed.transaction_states) {
-      ids.insert(each.transactional_id);
-      if (ids.size() == keys_in_request_max || &each == &listed.transaction_states.back())
-        if (auto done = describe_listed(source_, broker, std::exchange(ids, {}), found, bytes);
-            !done)
-          return done;
+  const auto take = [&](std::int32_t broker,
+                        const protocol::list_transactions_response& response) -> call_result<> {
+    for (const auto& each : response.transaction_states) {
+      bytes += sizeof listed.front() + 2 * each.transactional_id.size();
+      if (bytes > coordinators_bytes_max)
+        return unanswered("ListTransactions");
+      // Two brokers may list an id while its coordinator changes.
+      if (coordinator_of.emplace(each.transactional_id, broker).second)
+        listed.push_back({std::string{each.transactional_id},
+                          std::string{each.transaction_state.substr(0, 64)}, each.producer_id});
     }
     return {};
   };
   if (const auto done = ask_all_brokers<protocol::list_transactions_response>(
-          source_, protocol::list_transactions_request{}, "ListTransactions", describe);
+          source_, protocol::list_transactions_request{}, "ListTransactions", take);
       !done)
     return tl::unexpected{done.error()};
-  // Two brokers may list an id while its coordinator changes.
-  std::ranges::stable_sort(found, {}, &cluster::mirror::source_transaction::id);
-  const auto repeated = std::ranges::unique(found, {}, &cluster::mirror::source_transaction::id);
-  found.erase(repeated.begin(), repeated.end());
+  filter(listed);
+
+  std::vector<std::string> ids;
+  std::vector<std::int32_t> brokers;
+  for (auto& each : listed) {
+    brokers.push_back(coordinator_of.at(each.id));
+    ids.push_back(std::move(each.id));
+  }
+  std::vector<cluster::mirror::source_transaction> found;
+  for (const auto& part : shares_of(brokers, keys_in_request_max)) {
+    const auto some = keys_of(part, ids);
+    if (const auto done =
+            describe_listed(source_, part.broker, {some.begin(), some.end()}, found, bytes);
+        !done)
+      return tl::unexpected{done.error()};
+  }
   return found;
 }
 

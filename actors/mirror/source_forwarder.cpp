@@ -8,8 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "actors/mirror/forwarding_log.hpp"
+#include "actors/mirror/source_session.hpp"
+#include "runtime/check.hpp"
 #include "runtime/clock.hpp"
 #include "wire/kafka/error_code.hpp"
+#include "wire/kafka/record_batch.hpp"
 
 namespace lance::actors::mirror {
 
@@ -23,6 +27,7 @@ constexpr std::size_t forwarder_batches_max = 16'384;
 constexpr std::uint64_t forwarder_lookup_pause_ns = 100 * ms_in_ns;
 constexpr std::uint64_t forwarder_wait_ns = 500 * ms_in_ns;
 
+constexpr std::int64_t forwarded_offset_max = std::int64_t{1} << 62U;
 constexpr auto forwarder_retry =
     static_cast<std::int16_t>(wire::kafka::error_code::not_enough_replicas);
 
@@ -59,11 +64,13 @@ struct source_forwarder::state {
     std::vector<std::byte> bytes;
     std::size_t size = 0;
     completion done;
+    std::int64_t offsets = 0;
   };
 
   void run();
   void look_up(const std::vector<open_batch>& batches);
   void start(open_batch batch);
+  void note_failure(const std::string& topic, const wire::mirror_error& why);
   void finish(const open_batch& batch, cluster::mirror::source_produced outcome);
 
   std::unique_ptr<cluster::mirror::source_cluster> source;
@@ -78,6 +85,8 @@ struct source_forwarder::state {
   std::size_t open_bytes = 0;
   std::size_t open_batches = 0;
   bool stopped = false;
+  bool tables_current = false;
+  forwarding_log outcomes;
   std::thread thread;
 
   // Only the thread uses the remaining members.
@@ -105,8 +114,10 @@ void source_forwarder::state::run() {
       continue;
     for (const auto& outcome : source->finish_produces(forwarder_wait_ns))
       if (const auto ended = under_way.extract(outcome.cookie)) {
-        if (!forwarder_passes(outcome.error))
-          stale.insert(ended.mapped().to.topic);
+        if (const auto& topic = ended.mapped().to.topic; !forwarder_passes(outcome.error)) {
+          stale.insert(topic);
+          note_failure(topic, from_kafka::refused_with(outcome.error, "Produce").value());
+        }
         finish(ended.mapped(), outcome);
       }
   }
@@ -137,17 +148,33 @@ void source_forwarder::state::look_up(const std::vector<open_batch>& batches) {
         routed.insert(topic.name);
         stale.erase(topic.name);
       }
+  for (const auto& name : names)
+    if (!routed.contains(name))
+      note_failure(name, catalog ? wire::mirror_error{wire::mirror_cause::not_listed,
+                                                      "the source does not describe the topic"}
+                                 : catalog.error());
 }
 
-// The topic may have left `forwarding` while its batch was queued.
+void source_forwarder::state::note_failure(const std::string& topic,
+                                           const wire::mirror_error& why) {
+  auto detail = "forwarded records fail: " + why.detail;
+  if (why.cause == wire::mirror_cause::not_authorized)
+    detail += ". The link's user needs Write on the topic, and no fence may be left on it";
+  const std::lock_guard lock{guard};
+  outcomes.failed(topic, {why.cause, wire::mirror_text(detail)}, runtime::real_clock{}.steady_ns());
+}
+
+// A cut-over stops waiting for a node whose tables are not current.
 void source_forwarder::state::start(open_batch batch) {
-  bool is_forwarded = false;
+  bool may_send = false;
   {
     const std::lock_guard lock{guard};
-    is_forwarded = topics.contains(batch.to.topic);
+    may_send = tables_current;
   }
-  if (!is_forwarded || !routed.contains(batch.to.topic))
+  if (!may_send || !routed.contains(batch.to.topic))
     return finish(batch, {.error = forwarder_retry});
+  if (batch.bytes.size() >= wire::kafka::batch_head_bytes)
+    batch.offsets = wire::kafka::read_batch_head(batch.bytes.data()).records;
   source->start_produce(++last_cookie, batch.to, std::exchange(batch.bytes, {}));
   under_way.emplace(last_cookie, std::move(batch));
 }
@@ -160,6 +187,10 @@ void source_forwarder::state::finish(const open_batch& batch,
     outcome = {.error = forwarder_passes(outcome.error) ? outcome.error : forwarder_retry};
   {
     const std::lock_guard lock{guard};
+    LANCE_CHECK(open_batches > 0 && open_bytes >= batch.size, open_batches, open_bytes);
+    if (outcome.error == 0 && outcome.offset >= 0 && outcome.offset <= forwarded_offset_max)
+      outcomes.stored(batch.to.topic,
+                      {batch.to.partition, outcome.offset, outcome.offset + batch.offsets});
     open_bytes -= batch.size;
     --open_batches;
     if (const auto count = open_by_topic.find(batch.to.topic); --count->second == 0)
@@ -200,9 +231,25 @@ bool source_forwarder::forward(cluster::mirror::source_partition to, std::vector
   return true;
 }
 
-void source_forwarder::set_topics(std::set<std::string, std::less<>> topics) {
+void source_forwarder::set_topics(std::set<std::string, std::less<>> topics, bool tables_current) {
   const std::lock_guard lock{state_->guard};
   state_->topics = std::move(topics);
+  state_->tables_current = tables_current;
+}
+
+std::vector<wire::mirror_forwarding> source_forwarder::take_outcomes() {
+  const std::lock_guard lock{state_->guard};
+  return state_->outcomes.take(runtime::real_clock{}.steady_ns());
+}
+
+void source_forwarder::put_back(const std::vector<wire::mirror_forwarding>& outcomes) {
+  const std::lock_guard lock{state_->guard};
+  state_->outcomes.put_back(outcomes);
+}
+
+std::uint64_t source_forwarder::failures() const {
+  const std::lock_guard lock{state_->guard};
+  return state_->outcomes.failures();
 }
 
 bool source_forwarder::is_idle(std::string_view topic) const {

@@ -21,8 +21,13 @@ class source_forwarder final : public batch_forwarder {
 
   bool forward(cluster::mirror::source_partition to, std::vector<std::byte> batch,
                completion done) override;
-  /// From now on the forwarder takes only batches of these topics.
-  void set_topics(std::set<std::string, std::less<>> topics);
+  /// From now on the forwarder takes only batches of these topics. It still sends queued batches of
+  /// others, for which a cut-over waits, unless the node's tables are no longer current.
+  void set_topics(std::set<std::string, std::less<>> topics, bool tables_current = true);
+  /// These three functions are those of forwarding_log.
+  [[nodiscard]] std::vector<wire::mirror_forwarding> take_outcomes();
+  void put_back(const std::vector<wire::mirror_forwarding>& outcomes);
+  [[nodiscard]] std::uint64_t failures() const;
   /// Returns true if no batch of the topic is queued or under way.
   [[nodiscard]] bool is_idle(std::string_view topic) const;
   [[nodiscard]] std::uint64_t forwarded_bytes() const noexcept;

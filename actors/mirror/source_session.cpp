@@ -112,7 +112,7 @@ client::outcome<client::kafka::credentials> credentials_of(const std::string& na
     return client::refuse(errc::bad_config,
                           "a password goes only to addresses that the node's files name: list the "
                           "source's brokers with the key brokers in " +
-                              name + ".toml, or in mirror.targets");
+                              name + ".toml or " + name + ".properties, or in mirror.targets");
   return login;
 }
 

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "actors/mirror/source_calls.hpp"
+#include "wire/kept_groups.hpp"
 #include "wire/retention_rule.hpp"
 
 namespace lance::actors::mirror::from_kafka {
@@ -219,22 +220,17 @@ describe_source_configs(session& source, std::span<const std::string> topics,
 call_results<wire::topic_settings> read_settings(session& source,
                                                  std::span<const std::string> topics) {
   auto results = describe_source_configs(source, topics, std::nullopt);
-  std::vector<std::string> limited;
-  std::vector<std::size_t> places;
-  for (std::size_t place = 0; place < topics.size(); ++place)
-    if (results[place] && wire::has_kafka_size_limit(*results[place])) {
-      limited.push_back(topics[place]);
-      places.push_back(place);
-    }
-  const auto rules =
-      describe_source_configs(source, limited, std::vector{wire::retention_rule_setting});
-  for (std::size_t at = 0; at < places.size(); ++at) {
-    auto& settings = results[places[at]];
-    if (!rules[at])
-      settings = rules[at];
-    else if (const auto rule = wire::value_of(*rules[at], wire::retention_rule_setting);
-             !rule.empty())
-      wire::set(*settings, wire::retention_rule_setting, rule);
+  if (!cluster::mirror::is_lance_cluster(source.pool().cluster()))
+    return results;
+  const std::vector names{wire::retention_rule_setting, wire::keep_for_setting};
+  const auto hidden = describe_source_configs(source, topics, names);
+  for (std::size_t place = 0; place < topics.size(); ++place) {
+    auto& settings = results[place];
+    if (settings && !hidden[place])
+      settings = hidden[place];
+    for (const auto name : names)
+      if (const auto value = settings ? wire::value_of(*hidden[place], name) : ""; !value.empty())
+        wire::set(*settings, name, value);
   }
   return results;
 }
@@ -355,7 +351,8 @@ read_producers(session& source, std::span<const cluster::mirror::source_partitio
           std::vector<cluster::mirror::source_producer> found;
           found.reserve(each.active_producers.size());
           for (const auto& one : each.active_producers)
-            found.push_back({one.producer_id, one.last_sequence, one.current_txn_start_offset});
+            found.push_back({one.producer_id, one.last_sequence, one.current_txn_start_offset,
+                             one.last_timestamp, one.coordinator_epoch >= 0});
           results[place] = std::move(found);
         });
   };

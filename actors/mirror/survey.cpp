@@ -8,8 +8,12 @@
 #include "cluster/mirror/catalog_acls.hpp"
 #include "cluster/mirror/catalog_settings.hpp"
 #include "cluster/mirror/catalog_topics.hpp"
+#include "cluster/mirror/group_offsets.hpp"
+#include "cluster/mirror/return_reading.hpp"
+#include "cluster/mirror/takeover_fence.hpp"
 #include "cluster/mirror/takeover_source.hpp"
 #include "cluster/security/acl_flaws.hpp"
+#include "wire/compaction_settings.hpp"
 #include "wire/group_commands.hpp"
 #include "wire/kafka/error_code.hpp"
 #include "wire/remote_settings.hpp"
@@ -20,6 +24,10 @@ namespace {
 
 constexpr std::size_t survey_notes_max = 1000;
 constexpr std::size_t survey_names_shown = 10;
+constexpr std::size_t survey_partitions_read = 8;
+constexpr std::size_t survey_groups_at_once = 500;
+/// The client waits for the whole survey, so a part whose cost grows with the source ends early.
+constexpr std::uint64_t survey_part_ns = 2 * s_in_ns;
 
 /// A broker that does not tell the rights sets the highest bit. Nothing is then known to be
 /// missing.
@@ -40,7 +48,8 @@ class surveyor {
  public:
   surveyor(const wire::mirror_link& link, const source_means& means,
            cluster::mirror::target_cluster& target, client::admin& own)
-      : link_(link), means_(means), tables_(target.tables()), own_(own), source_(link, means) {}
+      : link_(link), means_(means), tables_(target.tables()), target_(target), own_(own),
+        source_(link, means), calls_(make_kafka_source(link, means)) {}
 
   call_result<wire::mirror_survey> run() {
     const auto catalog = source_.catalog({}, true);
@@ -54,6 +63,12 @@ class surveyor {
       return std::move(found_);
     }
     select_topics(*catalog);
+    if (cluster::mirror::is_lance_cluster(catalog->cluster))
+      remark("source",
+             "LWP's byte offsets and topic ids are not the same here. Consumer groups and "
+             "record numbers stay valid, and lnc mirror translate converts a stored offset. "
+             "Topic 0 and the offsets of consumers without a group are not copied, and the "
+             "plain Fetch of LWP v1 cannot read copied records");
     survey_groups();
     survey_acls();
     survey_users();
@@ -117,11 +132,9 @@ class surveyor {
   }
 
   void survey_groups() {
-    if (link_.groups.empty())
-      return;
-    const auto groups = coordinators{source_}.groups();
+    auto groups = calls_->groups();
     if (!groups)
-      return note("groups", groups.error());
+      return link_.groups.empty() ? void() : note("groups", groups.error());
     for (const auto& each : *groups) {
       if (!wire::matches_patterns(link_.groups, each))
         continue;
@@ -130,81 +143,120 @@ class surveyor {
       else
         remark("group " + each, "the name is not valid here, so the group is not copied");
     }
-    if (found_.groups == 0)
+    if (found_.groups == 0 && !link_.groups.empty())
       remark("groups", "no group matches; the source lists only groups on which the credentials "
                        "have the right Describe");
+    std::erase_if(*groups, [this](const std::string& each) {
+      return !wire::matches_patterns(link_.groups, each) &&
+             !cluster::mirror::is_overlooked(link_, each);
+    });
+    const auto until_ns = target_.steady_ns() + survey_part_ns;
+    std::span<const std::string> left{*groups};
+    while (!left.empty() && target_.steady_ns() < until_ns) {
+      const auto some = left.first(std::min(left.size(), survey_groups_at_once));
+      survey_offsets(some);
+      left = left.subspan(some.size());
+    }
+    if (!left.empty())
+      remark("groups", "the offsets of " + std::to_string(left.size()) +
+                           " groups were not read in time; lnc mirror status will check them");
+  }
+
+  void survey_offsets(std::span<const std::string> groups) {
+    const auto offsets = calls_->group_offsets(groups, false);
+    for (std::size_t at = 0; at < groups.size(); ++at) {
+      if (!offsets[at]) {
+        note("group " + groups[at], offsets[at].error());
+        continue;
+      }
+      cluster::mirror::fitted_group read;
+      for (const auto& each : *offsets[at])
+        (wire::matches_patterns(link_.topics, each.topic) ? read.awaited : read.others)
+            .insert(each.topic);
+      if (const auto left_out = uncopied_offsets(link_, tables_->table, groups[at], read);
+          !left_out.detail.empty())
+        remark("group " + groups[at], left_out.detail);
+    }
   }
 
   void survey_acls() {
+    using cluster::mirror::default_access;
     const auto acls = read_acls(source_, {}, any_broker);
     if (!acls && acls.error().cause == mirror_cause::no_fence)
       return remark("acls", "the source has no authorizer: it has no ACLs to copy, and a cut-over "
                             "needs --fence none");
     if (!acls)
       return note("acls", acls.error(), link_.acls);
+    const bool is_lance = cluster::mirror::is_lance_cluster(found_.source_cluster);
+    const auto usual = read_default_access(source_);
     std::vector<std::string> open;
     for (const auto& name : names_) {
       const wire::acl_filter applying{wire::acl_resource::topic, wire::acl_pattern::match, name};
       if (std::ranges::none_of(*acls, [&](const auto& each) { return matches(applying, each); }))
         open.push_back(name);
+      if (std::ranges::count(*acls, cluster::mirror::fence_of(name)) > 0)
+        remark("topic " + name, "the source denies Write to User:*, as the fence of an earlier "
+                                "cut-over does. Remove that ACL before producers write there");
     }
-    if (!open.empty())
+    if (!open.empty() && usual != default_access::denied) {
       remark("fence", "no ACL applies to " + some_names(open) +
-                          ": if the source allows everyone without an ACL, the fence of a cut-over "
-                          "would lock out readers, so first add an ALLOW of Read for them");
+                          ", so the fence of a cut-over, or "
+                          "a right for the link's user, would be the first one");
+      remark("fence", first_acl_advice(open.size() == 1 ? open.front() : "TOPIC", usual));
+    }
     if (!link_.acls && !acls->empty())
       remark("acls", "the source has ACLs, which only --acls copies");
-    if (link_.acls)
-      survey_copied_acls(*acls);
+    if (!link_.acls)
+      return;
+    if (!is_lance)
+      remark("acls", "Kafka shows neither its super.users nor a provider's roles. Their clients "
+                     "have no rights here until lnc acl allow gives them some");
+    if (is_lance ? acls->empty() : usual != default_access::denied)
+      remark("acls", "this cluster denies by default. If the source allows by default "
+                     "(allow.everyone.if.no.acl.found), each topic, group and transactional id "
+                     "without an ACL needs one before its clients move");
+    survey_copied_acls();
   }
 
-  void survey_copied_acls(const std::vector<wire::acl>& all) {
-    const auto copied = cluster::mirror::select_acls(all, tables_->table);
-    found_.acls = copied.acls.size();
-    for (const auto& each : copied.notes)
-      note(each.subject, each.error);
-    const auto others = std::ranges::count_if(all, [](const wire::acl& each) {
-      return !cluster::mirror::is_copied_resource(each.resource);
-    });
-    if (others > 0)
-      remark("acls", "ACLs on the cluster, on users and on delegation tokens are not copied: the "
-                     "source has " +
-                         std::to_string(others));
-    if (const auto touched = own_topics_under(copied.acls); !touched.empty())
+  void survey_copied_acls() {
+    const auto compared = cluster::mirror::compare_grants(
+        link_.name, {found_.source_cluster, names_}, *calls_, target_);
+    if (!compared)
+      return note("acls", compared.error(), true);
+    const auto& state = compared->state;
+    const auto plan = plan_grants(state);
+    found_.acls = state.at_source.size();
+    for (const auto* notes : {&compared->notes, &plan.notes})
+      for (const auto& each : *notes)
+        note(each.subject, each.error);
+    std::set<std::string> holders;
+    for (const auto& each : compared->on_cluster)
+      holders.insert(grantee_of(each));
+    if (!holders.empty())
+      remark("acls", "rights on the cluster, on users and on delegation tokens are not copied: the "
+                     "source has them for " +
+                         some_names({holders.begin(), holders.end()}));
+    std::set<std::string> touched;
+    for (const auto& each : plan.added)
+      for (const auto topic : topics_under(each, state.others))
+        touched.emplace(topic);
+    if (!touched.empty())
       remark("acls", "copied ACLs also apply to topics that the link does not copy: " +
-                         some_names(touched));
+                         some_names({touched.begin(), touched.end()}));
     std::set<std::string> flaws;
-    for (const auto& each : copied.acls) {
-      if (auto flaw = cluster::why_never_matches(each);
-          !flaw.empty() && flaws.size() < survey_names_shown)
-        flaws.insert(each.principal + ": " + flaw);
+    for (const auto& each : state.at_source) {
+      const auto principal = grantee_of(each);
+      if (const auto* entry = std::get_if<wire::acl>(&each))
+        if (auto flaw = cluster::why_never_matches(*entry);
+            !flaw.empty() && flaws.size() < survey_names_shown)
+          flaws.insert(principal + ": " + flaw);
       // A name with `=` or `:` belongs to a certificate, which needs no password.
-      const auto name = each.principal.starts_with("User:") ? each.principal.substr(5) : "*";
+      const auto name = principal.starts_with("User:") ? principal.substr(5) : "*";
       if (name != "*" && name != "ANONYMOUS" && name.find_first_of("=:") == std::string::npos)
         users_.insert(name);
     }
     for (const auto& each : flaws)
       remark("acls", each);
-  }
-
-  [[nodiscard]] std::vector<std::string>
-  own_topics_under(const std::vector<wire::acl>& acls) const {
-    auto others = own_topics_;
-    for (const auto& name : names_)
-      others.erase(name);
-    std::vector<std::string> touched;
-    for (const auto& each : acls) {
-      if (each.resource != wire::acl_resource::topic)
-        continue;
-      const bool is_prefix = each.pattern == wire::acl_pattern::prefixed;
-      const bool is_any = !is_prefix && each.name == "*";
-      for (auto at = is_any ? others.begin() : others.lower_bound(each.name);
-           at != others.end() &&
-           (is_any || (is_prefix ? at->starts_with(each.name) : *at == each.name));
-           at = others.erase(at))
-        touched.push_back(*at);
-    }
-    return touched;
   }
 
   void survey_users() {
@@ -266,12 +318,12 @@ class surveyor {
       return remark("sizes", "the free space here is unknown: " + storage.error().sentence);
     const auto needed = static_cast<std::uint64_t>(std::min(total * replicas_ / nodes_, 1e18));
     if (needed > storage->free_bytes)
-      note("sizes",
-           {mirror_cause::disk_full,
-            "each node needs about " + client::show_bytes(needed) + ", and this one has " +
-                client::show_bytes(storage->free_bytes) +
-                (link_.since_ms > 0 ? " free; the sizes include the records before --since"
-                                    : " free: add disk space, or leave history out with --since")});
+      note("sizes", {mirror_cause::disk_full,
+                     "each node needs about " + client::show_bytes(needed) + ", and this one has " +
+                         client::show_bytes(storage->free_bytes) +
+                         (link_.since_ms > 0 ? " free; the sizes include the records before --since"
+                                             : " free: add disk space, or leave history out with "
+                                               "--since, which spares compacted topics")});
   }
 
   void survey_rights() {
@@ -296,7 +348,8 @@ class surveyor {
         lacks_operation(reported->cluster_authorized_operations, wire::acl_operation::alter))
       remark("rights", "the fence of a cut-over needs Alter on the cluster");
     if (!source_.pool().offers(protocol::list_transactions_request::api))
-      remark("source", "a cut-over needs ListTransactions, which Kafka has from version 3.0 on");
+      remark("source", "Kafka before 3.0 does not tell the outcomes of transactions, so the "
+                       "cut-over of a topic with transactions needs --force");
   }
 
   // ListTransactions leaves out the ids that the credentials may not see, and reports no error. A
@@ -316,6 +369,7 @@ class surveyor {
 
   void survey_settings() {
     const auto settings = read_settings(source_, names_);
+    std::vector<std::string> sampled; // Compacted topics keep old batches, and come first.
     for (std::size_t at = 0; at < names_.size(); ++at) {
       const auto subject = "topic " + names_[at];
       if (!settings[at]) {
@@ -328,6 +382,36 @@ class surveyor {
       const auto format = wire::value_of(*settings[at], "message.format.version");
       if (format.starts_with("0.") && !format.starts_with("0.11"))
         note(subject, {mirror_cause::old_format, "the topic has batches from before Kafka 0.11"});
+      else if (wire::is_compacted(*settings[at]))
+        sampled.insert(sampled.begin(), names_[at]);
+      else if (link_.since_ms == 0)
+        sampled.push_back(names_[at]);
+    }
+    if (!sampled.empty() && !cluster::mirror::is_lance_cluster(found_.source_cluster))
+      survey_oldest_batches(sampled);
+  }
+
+  void survey_oldest_batches(const std::vector<std::string>& topics) {
+    const auto catalog = calls_->catalog(topics);
+    const auto until_ns = target_.steady_ns() + survey_part_ns;
+    for (const auto& name : topics) {
+      if (target_.steady_ns() > until_ns)
+        return remark("topics", "not all topics were searched for batches from before Kafka 0.11");
+      const auto there = cluster::mirror::find_source_topic(catalog, {.name = name});
+      if (!there)
+        continue;
+      const auto starts = cluster::mirror::source_offsets_of(
+                              *calls_, {&*there, 1}, cluster::mirror::source_position::start)
+                              .front();
+      for (std::uint32_t at = 0; starts && at < std::min(starts->size(), survey_partitions_read);
+           ++at) {
+        const auto first = read_source_batches(*calls_, **there, at, (*starts)[at],
+                                               {.wait_ms = 0, .bytes = 1, .partition_bytes = 1});
+        if (!first && first.error().cause == mirror_cause::old_format) {
+          note("topic " + name, first.error());
+          break;
+        }
+      }
     }
   }
 
@@ -345,8 +429,10 @@ class surveyor {
   const wire::mirror_link& link_;
   const source_means& means_;
   std::shared_ptr<const cluster::mirror::mirror_tables> tables_;
+  cluster::mirror::target_cluster& target_;
   client::admin& own_;
   session source_;
+  std::unique_ptr<cluster::mirror::source_cluster> calls_; ///< For the code that the tasks run too.
   std::string own_id_;
   std::uint32_t nodes_ = 1;
   std::uint32_t replicas_ = 1;
@@ -369,6 +455,36 @@ cluster::mirror::call_result<wire::mirror_survey>
 survey_source(const wire::mirror_link& link, const source_means& means,
               cluster::mirror::target_cluster& target, client::admin& own) {
   return from_kafka::surveyor{link, means, target, own}.run();
+}
+
+cluster::mirror::call_result<wire::mirror_survey>
+survey_forwarding(const wire::ask_mirror_request& asked, const source_means& means,
+                  cluster::mirror::target_cluster& target) {
+  from_kafka::session source{asked.link, means};
+  const auto catalog = source.catalog({}, true);
+  if (!catalog)
+    return tl::unexpected{catalog.error()};
+  wire::mirror_survey found;
+  const auto tables = target.tables();
+  for (const auto& [name, row] : tables->table.topics()) {
+    if (row->link != asked.link.name || row->deleted ||
+        row->state != wire::mirror_state::following || !wire::matches_patterns(asked.names, name) ||
+        found.notes.size() == wire::mirror_link_notes_max)
+      continue;
+    const auto* route = source.route_of(name);
+    if (std::ranges::count(catalog->topics, name, &cluster::mirror::source_topic::name) == 0)
+      found.notes.push_back({"topic " + name,
+                             {wire::mirror_cause::not_listed, "the source does not list the topic"},
+                             true});
+    else if (route != nullptr &&
+             from_kafka::lacks_operation(route->operations, wire::acl_operation::write))
+      found.notes.push_back({"topic " + name,
+                             {wire::mirror_cause::not_authorized,
+                              "the credentials lack Write on the topic, or the fence of an earlier "
+                              "cut-over denies it"},
+                             true});
+  }
+  return found;
 }
 
 } // namespace lance::actors::mirror

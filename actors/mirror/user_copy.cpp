@@ -4,11 +4,12 @@
 #include <map>
 #include <set>
 
+#include "actors/mirror/lance_source.hpp"
 #include "actors/mirror/source_session.hpp"
-#include "client/kafka/scram_login.hpp"
-#include "cluster/mirror/catalog_acls.hpp"
+#include "cluster/mirror/access_state.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/quota.hpp"
+#include "runtime/shell_word.hpp"
 
 namespace lance::actors::mirror {
 
@@ -92,6 +93,22 @@ std::vector<wire::access_change> user_changes(const wire::exported_user& wanted,
   return changes;
 }
 
+wire::mirror_note revocation_note(const wire::mirror_mark& user, const std::string& sentence) {
+  return {user_subject_of(user),
+          {.detail = wire::mirror_text(
+               sentence + ": " + runtime::lnc_command("token revoke", user.key, "--cluster"))}};
+}
+
+// Once the users have ceased to follow, the link only names those that the source removes.
+std::vector<wire::mirror_note> removals_in(const user_plan& plan) {
+  std::vector<wire::mirror_note> notes;
+  for (const auto& step : plan.steps)
+    if (step.removes && !step.changes.empty() && step.mark.kind != wire::mirror_mark_kind::quota &&
+        notes.size() < user_notes_max)
+      notes.push_back(revocation_note(step.mark, "the source has removed it. To repeat that"));
+  return notes;
+}
+
 class user_planner {
  public:
   user_planner(const cluster_users& here, std::span<const wire::mirror_mark> marks) {
@@ -100,7 +117,7 @@ class user_planner {
     for (const auto& each : here.quotas)
       quotas_.emplace(each.identity, &each);
     for (const auto& each : marks)
-      if (each.kind != wire::mirror_mark_kind::acl)
+      if (each.kind >= wire::mirror_mark_kind::user && each.kind <= wire::mirror_mark_kind::quota)
         marked_.emplace(each.kind, each.key);
   }
 
@@ -130,7 +147,7 @@ class user_planner {
     const auto* had = found != users_.end() ? found->second : nullptr;
     const auto mark = user_mark_of(wanted);
     if (had != nullptr && *had == wanted)
-      return;
+      return adopt(mark);
     if (had != nullptr && (user_mark_of(*had) != mark || !marked_.contains({mark.kind, mark.key})))
       return note_own(mark);
     plan.steps.push_back({mark, had == nullptr, false, user_changes(wanted, had)});
@@ -140,15 +157,32 @@ class user_planner {
     const auto found = quotas_.find(wanted.identity);
     const wire::mirror_mark mark{wire::mirror_mark_kind::quota, wanted.identity};
     if (found != quotas_.end() && *found->second == wanted)
-      return;
+      return adopt(mark);
     if (found != quotas_.end() && !marked_.contains({mark.kind, mark.key}))
       return note_own(mark);
     plan.steps.push_back({mark, found == quotas_.end(), false, {wanted}});
   }
 
+  /// The source may have removed such a user while no link followed it.
+  void note_local_users(const cluster_users& at_source) {
+    auto local = users_;
+    for (const auto& each : at_source.users)
+      local.erase(each.name);
+    for (const auto& [name, user] : local)
+      if (plan.notes.size() < user_notes_max)
+        plan.notes.push_back(revocation_note(user_mark_of(*user),
+                                             "it exists only here. If the source has removed it"));
+  }
+
   user_plan plan;
 
  private:
+  // Equal keys mean that a link has copied them, in either direction.
+  void adopt(const wire::mirror_mark& mark) {
+    if (!marked_.contains({mark.kind, mark.key}))
+      plan.steps.push_back({.mark = mark, .creates = true});
+  }
+
   void note_own(const wire::mirror_mark& mark) {
     if (plan.notes.size() < user_notes_max)
       plan.notes.push_back({user_subject_of(mark),
@@ -177,34 +211,10 @@ bool is_final_for_user(errc code) noexcept {
 cluster::mirror::call_result<cluster_users> read_source_users(const wire::mirror_link& link,
                                                               const source_means& means) {
   using wire::mirror_cause;
-  // A source that answers Kafka's protocol and then not LWP is no LANCE, rather than unreachable.
-  if (const auto reached = from_kafka::session{link, means}.brokers(); !reached)
-    return tl::unexpected{reached.error()};
-  const auto login = from_kafka::credentials_of(link.credentials, means);
-  if (!login)
-    return from_kafka::failed_with(login.error());
-  client::connection_options options;
-  options.servers.clear();
-  for (const auto& each : link.from)
-    if (auto address = client::parse_endpoint(each))
-      options.servers.push_back(*std::move(address));
-  options.connect_timeout = options.request_timeout = means.timeout;
-  options.client_id = client::kafka::client_name;
-  options.dial = client::kafka::dialer_for(*login, means.dial);
-  if (login->mechanism != client::kafka::sasl_mechanism::none)
-    options.log_in = client::kafka::scram_login(login->user, login->password);
-  client::admin server{options};
-  const auto hello = server.hello();
-  if (!hello)
-    return from_kafka::failed_with(
-        mirror_cause::refused_by_source,
-        "only a LANCE on the port of its network.bind gives its users, and "
-        "the source does not answer as one: " +
-            hello.error().sentence);
-  if (!link.source_cluster.empty() && hello->cluster != link.source_cluster)
-    return from_kafka::failed_with(mirror_cause::other_cluster,
-                                   server.node() + " belongs to another cluster than the source");
-  auto found = exported_users_of(server);
+  const auto server = connect_to_lance(link, means);
+  if (!server)
+    return tl::unexpected{server.error()};
+  auto found = exported_users_of(**server);
   if (!found && found.error().code == errc::not_authorized)
     return from_kafka::failed_with(mirror_cause::not_authorized,
                                    "the source refuses its users: " + found.error().sentence);
@@ -228,6 +238,7 @@ user_plan plan_users(const cluster_users& at_source, const cluster_users& here,
     planner.follow(each);
   for (const auto& each : at_source.quotas)
     planner.follow(each);
+  planner.note_local_users(at_source);
   return std::move(planner.plan);
 }
 
@@ -235,7 +246,7 @@ cluster::mirror::call_result<std::vector<wire::mirror_note>>
 copy_users(const wire::mirror_link& link, const source_means& means,
            cluster::mirror::target_cluster& target, client::admin& own) {
   const auto tables = target.tables();
-  if (!link.users || !cluster::mirror::access_follows(tables->table, link.name))
+  if (!link.users)
     return std::vector<wire::mirror_note>{};
   const auto at_source = read_source_users(link, means);
   if (!at_source)
@@ -244,6 +255,9 @@ copy_users(const wire::mirror_link& link, const source_means& means,
   if (!here)
     return tl::unexpected{here.error()};
   auto plan = plan_users(*at_source, *here, tables->table.marks_of(link.name));
+  // A fail-over may have happened while the source was slow to respond.
+  if (!cluster::mirror::access_follows(target.tables()->table, link.name))
+    return removals_in(plan);
   if (plan.steps.empty())
     return std::move(plan.notes);
 

@@ -209,6 +209,13 @@ bool network_actor::hold_unread_batch(connection& which, std::uint64_t wait_ns, 
   return held;
 }
 
+bool network_actor::pause_unread_batch(connection& which, std::uint64_t wait_ns) {
+  if (!park(which) && !has_room_to_hold(which))
+    return false;
+  hold(which, wait_ns);
+  return true;
+}
+
 void network_actor::release_held(std::uint64_t now_ns) {
   now_ns_ = now_ns;
   std::uint64_t next = 0;

@@ -126,6 +126,7 @@ class network_actor final : public runtime::resident_actor<>,
   std::uint64_t quota_wait(connection& from, const client_frame& frame) override;
   bool hold_for_quota(connection& which, std::uint64_t wait_ns) override;
   bool hold_unread_batch(connection& which, std::uint64_t wait_ns, bool acknowledged) override;
+  bool pause_unread_batch(connection& which, std::uint64_t wait_ns) override;
   void count_produced(connection& by, log_id log, std::uint64_t bytes) override;
   std::uint64_t quota_debt_ns(connection& of, bool batches) override;
   void count_fetched(connection& by, log_id log, std::uint64_t bytes) override;

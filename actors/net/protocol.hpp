@@ -83,6 +83,8 @@ class protocol_host {
   /// any number of them can wait. `acknowledged`: the client would hear a refusal. Otherwise it
   /// waits for as long as it takes, and false means that the batch is taken on credit.
   virtual bool hold_unread_batch(connection& which, std::uint64_t wait_ns, bool acknowledged) = 0;
+  /// Parks the connection for a wait that is not about a quota. Returns false if it has no room.
+  virtual bool pause_unread_batch(connection& which, std::uint64_t wait_ns) = 0;
   /// Counts further bytes of a batch against the caller's quota: what decompression added.
   virtual void count_produced(connection& by, log_id log, std::uint64_t bytes) = 0;
   /// How long the caller should pause to be within its own quota again. `batches`: that of what it

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "runtime/formats.hpp"
 #include "runtime/released_formats.hpp"
 
 namespace lance::client {
@@ -52,6 +53,8 @@ outcome<wire::mirror_list> describe_mirrors(admin& cluster, wire::describe_mirro
                              wire::decode_mirror_list);
   };
   auto whole = next_page();
+  if (std::exchange(asked.groups, false) && !whole && whole.error().code == errc::invalid_request)
+    whole = next_page(); // Version 0.5.0 does not know the option.
   while (whole && whole->more) {
     if (whole->topics.empty() || whole->topics.back().row.name <= asked.after)
       return refuse(errc::bad_frame, "the server repeats a page of its mirrors", cluster.node());
@@ -74,6 +77,17 @@ outcome<wire::mirror_list> find_mirrors(admin& cluster, wire::describe_mirrors_r
   return found;
 }
 
+outcome<> require_migration_level(admin& cluster, const std::string& what) {
+  return cluster.cluster_status().and_then([&](const auto& status) -> outcome<> {
+    if (status.formats >= runtime::migration_level)
+      return {};
+    return refuse(
+        errc::unsupported,
+        what + " needs format level 6: upgrade all nodes, then run: lnc cluster upgrade --finish",
+        cluster.node());
+  });
+}
+
 outcome<wire::mirror_survey> survey_mirror(admin& cluster, const wire::ask_mirror_request& asked) {
   return ask_about_mirrors(cluster, wire::command::ask_mirror, asked, wire::decode_mirror_survey);
 }
@@ -93,6 +107,12 @@ std::optional<std::uint64_t> mirror_age_ms(const wire::mirror_topic_status& topi
 bool needs_operator(const wire::mirror_topic& row) noexcept {
   return row.state == wire::mirror_state::stopped && row.step == wire::mirror_step::none &&
          !row.deleted;
+}
+
+bool has_recent_gap(const wire::mirror_topic& row, std::int64_t now_ms) noexcept {
+  constexpr std::int64_t day_ms = 86'400'000;
+  return std::ranges::any_of(row.gaps,
+                             [&](const auto& gap) { return now_ms - gap.at_ms < day_ms; });
 }
 
 bool has_moved_all(const wire::mirror_list& list, std::string_view link) noexcept {

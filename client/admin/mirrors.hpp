@@ -16,6 +16,8 @@ namespace lance::client {
 /// without mirrors gives an empty list.
 [[nodiscard]] outcome<wire::mirror_list> find_mirrors(admin& cluster,
                                                       wire::describe_mirrors_request asked = {});
+/// Fails with `unsupported` below format level 6, and then says that `what` needs it.
+[[nodiscard]] outcome<> require_migration_level(admin& cluster, const std::string& what);
 /// Asks any question but `missing`.
 [[nodiscard]] outcome<wire::mirror_survey> survey_mirror(admin& cluster,
                                                          const wire::ask_mirror_request& asked);
@@ -27,6 +29,8 @@ namespace lance::client {
                                                          std::int64_t now_ms) noexcept;
 /// Returns whether the topic stays stopped until the operator acts. A recopy only passes the state.
 [[nodiscard]] bool needs_operator(const wire::mirror_topic& row) noexcept;
+/// A gap stays in its row for good, but counts as a problem only for a day.
+[[nodiscard]] bool has_recent_gap(const wire::mirror_topic& row, std::int64_t now_ms) noexcept;
 /// Returns whether the link has rows in the list, and all of them are own or deleted.
 [[nodiscard]] bool has_moved_all(const wire::mirror_list& list, std::string_view link) noexcept;
 /// Returns the remedy for the topic's error, or an empty text if it has none.

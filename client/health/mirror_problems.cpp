@@ -14,8 +14,6 @@ namespace {
 
 /// The alert LanceMirrorBehind has the same limit.
 constexpr std::uint64_t mirror_behind_ms = 60'000;
-/// A gap stays in its row for good, but health names it only for a day.
-constexpr std::int64_t mirror_gap_notice_ms = 86'400'000;
 
 std::string mirror_sentence(std::string text) {
   return capitalized(text.ends_with('.') ? std::move(text) : text + ".");
@@ -113,10 +111,7 @@ class link_advisor {
     auto made = problem_of("mirror_gap", name_);
     std::uint64_t offsets = 0;
     for (const auto* each : topics_) {
-      const auto is_recent = [&](const wire::mirror_gap& gap) {
-        return list_.now_ms - gap.at_ms < mirror_gap_notice_ms;
-      };
-      if (std::ranges::none_of(each->row.gaps, is_recent))
+      if (!has_recent_gap(each->row, list_.now_ms))
         continue;
       made.topics.names.push_back(each->row.name);
       offsets += each->row.gap_offsets;
@@ -174,6 +169,13 @@ class link_advisor {
   void add_incomplete() {
     auto made = problem_of("mirror_incomplete", name_);
     std::vector<std::string> remarks;
+    for (const auto& each : status_.groups) {
+      if (each.detail.empty() || each.state == wire::mirror_group_state::split)
+        continue;
+      const bool waits = each.state == wire::mirror_group_state::waiting;
+      remarks.push_back("group " + each.name + (waits ? " waits here: " : ": ") + each.detail);
+      made.groups.names.push_back(each.name);
+    }
     for (const auto* each : topics_) {
       const auto& row = each->row;
       if (each->jumped > 0)

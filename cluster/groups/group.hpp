@@ -205,9 +205,14 @@ struct partition_offset {
   /// Other offsets may be lower bounds: the record was not written yet, or an older version or a
   /// restore has stored the offset.
   bool verified = false;
+  // The next three flags need format level 6.
+  bool copied = false;     ///< A mirror has stored the offset, and no client of this cluster.
+  bool lowered = false;    ///< The copy of the log had not reached the source's offset.
+  bool has_source = false; ///< `source_record` is set. A commit keeps both.
   /// The table gives an offset a new mark when it is created or moves back. An offset with the same
   /// mark in two snapshots has only advanced between them. Commits do not carry the mark.
   std::uint32_t reset_mark = 0;
+  std::int64_t source_record = 0; ///< The offset that the source of the mirror last had.
 
   /// A Kafka client has committed a negative number, which `record` holds in two's complement. It
   /// reads that number back; for all other readers the partition has no committed offset.
@@ -222,10 +227,13 @@ struct partition_offset {
     io.all(self.at, self.offset);
     if (form == offset_form::bytes)
       return;
-    io.flags({}, self.record, self.leader_epoch, self.noted, self.unplaced, self.verified);
+    io.flags({}, self.record, self.leader_epoch, self.noted, self.unplaced, self.verified,
+             self.copied, self.lowered, self.has_source);
     io.flagged(self.record);
     io.flagged(self.leader_epoch);
     io(self.metadata, {.bytes_max = offset_metadata_bytes_max});
+    if (self.has_source)
+      io(self.source_record);
   }
   friend bool operator==(const partition_offset&, const partition_offset&) = default;
 };
@@ -512,6 +520,23 @@ struct offsets_copied {
   friend bool operator==(const offsets_copied&, const offsets_copied&) = default;
 };
 
+/// The result of merge_offsets(). An offset that is not `copied` only updates `source_record`. The
+/// entry is never rejected, but spares what clients have committed since it was planned.
+struct offsets_merged {
+  std::string group;
+  group_origin origin;
+  bool takes_back = false; ///< The source's offsets replace the commits of an idle own group.
+  std::vector<partition_offset> offsets;
+  std::vector<topic_partition> removed;
+  static constexpr auto kind = group_entry_kind::offsets_merged;
+  static void layout(auto& self, auto& io) {
+    io.all(self.group, self.origin, self.takes_back);
+    io(self.offsets, {.count_max = copied_offsets_max}, offset_form::positions);
+    io(self.removed, {.count_max = copied_offsets_max});
+  }
+  friend bool operator==(const offsets_merged&, const offsets_merged&) = default;
+};
+
 /// A snapshot has the origin of a mirrored group in this entry.
 struct origin_kept {
   std::string group;
@@ -555,7 +580,7 @@ using group_entry =
                  classic_kept, positions_removed, committer_changed, offsets_pending,
                  offsets_settled, positions_restored, offsets_placed, groups_idle, groups_expired,
                  gaps_checked, offsets_reset, gaps_kept, offsets_copied, origin_kept,
-                 resets_tracked, reset_marks_kept>;
+                 resets_tracked, reset_marks_kept, offsets_merged>;
 
 /// The same as a build of format level 1 reads it: offsets in bytes alone.
 [[nodiscard]] group_entry in_first_format(group_entry entry);

@@ -98,6 +98,10 @@ bool consistent(const gaps_kept& entry) {
 bool consistent(const offsets_copied& entry) {
   return !entry.group.empty() && ascending(entry.offsets, &partition_offset::at);
 }
+bool consistent(const offsets_merged& entry) {
+  return !entry.group.empty() && ascending(entry.offsets, &partition_offset::at) &&
+         std::ranges::all_of(entry.offsets, &partition_offset::has_source);
+}
 bool consistent(const origin_kept& entry) {
   return !entry.group.empty();
 }

@@ -276,8 +276,12 @@ void group_table::put(group_state& of, std::span<const partition_offset> offsets
     auto mark = at->second.reset_mark;
     if (last_reset_mark_ && (fresh || may_move_back(at->second, one)))
       mark = ++*last_reset_mark_;
+    const bool has_source = one.has_source || at->second.has_source;
+    const auto source_record = (one.has_source ? one : at->second).source_record;
     at->second = one;
     at->second.reset_mark = mark;
+    at->second.has_source = has_source;
+    at->second.source_record = source_record;
     at->second.metadata.shrink_to_fit();
   }
 }

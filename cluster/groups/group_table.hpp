@@ -94,6 +94,9 @@ class group_table {
   /// Plans the offsets that differ from the stored ones, and nothing if the entry would change
   /// nothing. Errors: invalid_request (a partition twice), throttled.
   [[nodiscard]] result<std::optional<offsets_copied>> plan_copy(offsets_copied entry) const;
+  /// Sorts the offsets, and checks the table's bounds. Errors: as of plan_copy().
+  [[nodiscard]] result<std::vector<partition_offset>>
+  checked_copies(std::string_view group, std::vector<partition_offset> offsets) const;
   /// A group that had members or offsets here before a link copied it counts as own.
   [[nodiscard]] group_origin origin_of(std::string_view group) const noexcept;
 
@@ -161,9 +164,12 @@ class group_table {
   result<> change(const offsets_reset& entry);
   result<> change(const gaps_kept& entry);
   result<> change(const offsets_copied& entry);
+  result<> change(const offsets_merged& entry);
   result<> change(const origin_kept& entry);
   result<> change(const resets_tracked& entry);
   result<> change(const reset_marks_kept& entry);
+  group_state& put_copies(const std::string& group, const group_origin& origin,
+                          std::span<const partition_offset> offsets);
   void change_gaps(group_state& of, const auto& edit);
   void change_pending(group_state& of, const auto& edit);
   void commit(group_state& of, std::span<const partition_offset> offsets);

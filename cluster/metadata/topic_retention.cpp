@@ -66,7 +66,9 @@ bool awaits_retention_rule(const topic_policy& policy) noexcept {
 storage::retention_policy log_retention_of(const topic_policy& policy, const wire::retention& usual,
                                            bool follows_source) {
   const auto limits = limits_of(policy, usual);
-  auto retention = storage::retention_of(limits.max_age_secs, limits.max_bytes);
+  // The fetcher of a mirror deletes what the source has deleted, and nothing else may.
+  auto retention =
+      storage::retention_of(follows_source ? 0 : limits.max_age_secs, limits.max_bytes);
   if (limits.max_bytes == 0)
     return retention;
   // In Kafka retention.bytes=0 deletes every segment. The policy has it as a limit of one byte.

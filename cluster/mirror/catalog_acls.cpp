@@ -2,116 +2,164 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
+#include "cluster/mirror/access_state.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/plant.hpp"
-#include "wire/byte_layout.hpp"
 
 namespace lance::cluster::mirror {
 
 namespace {
 
-constexpr std::size_t catalog_acl_notes_max = 20;
+constexpr std::size_t left_out_notes_max = 20;
 
-wire::mirror_mark catalog_mark_of(const wire::acl& entry) {
-  const auto bytes = wire::to_bytes(entry);
-  return {wire::mirror_mark_kind::acl, std::string{as_text(bytes)}};
+void note_left_out(compared_grants& to, const std::string& detail, bool blocks) {
+  if (to.notes.size() < left_out_notes_max)
+    to.notes.push_back({"acls", {.detail = wire::mirror_text(detail)}, blocks});
 }
 
-std::set<wire::acl> marked_acls(const mirrors& table, const std::string& link) {
-  std::set<wire::acl> marked;
-  for (const auto& each : table.marks_of(link))
-    if (each.kind == wire::mirror_mark_kind::acl)
-      if (auto entry = wire::from_bytes<wire::acl>(as_bytes(each.key)))
-        marked.insert(*std::move(entry));
-  return marked;
+void select_acl(compared_grants& to, const wire::acl& entry, const mirrors& table) {
+  if (!is_copied_resource(entry.resource)) {
+    to.on_cluster.emplace_back(entry);
+  } else if (const auto why = wire::why_invalid(entry); !why.empty()) {
+    note_left_out(to,
+                  "an ACL of " + wire::mirror_text(entry.principal, 255) + " on " +
+                      wire::mirror_text(entry.name, 255) + " is left out: " + std::string{why},
+                  true);
+  } else if (entry == fence_of(entry.name) &&
+             !runtime::planted(runtime::plant::mirror_fence_copied)) {
+    if (const auto* row = table.find_topic(entry.name); row == nullptr || !row->fenced)
+      note_left_out(to,
+                    "the DENY of Write for User:* on " + entry.name +
+                        " is left out, because the fence of a cut-over has this form",
+                    false);
+  } else {
+    to.state.at_source.insert(entry);
+  }
+}
+
+// The source's administrator keeps the rights on all topics and groups, but not on this cluster.
+void select_rule(compared_grants& to, const grant& rule) {
+  auto& selected = to.state.at_source;
+  if (!makes_administrator(rule)) {
+    selected.insert(rule);
+    return;
+  }
+  to.on_cluster.push_back(rule);
+  for (auto entry : narrowed_to(rule, wire::acl_wildcard)) {
+    selected.insert(entry);
+    entry.resource = wire::acl_resource::group;
+    if (entry.operation == wire::acl_operation::remove ||
+        entry.operation == wire::acl_operation::alter_configs)
+      selected.insert(entry);
+  }
+}
+
+// A link that has once copied rules never falls back, because that would replace them all.
+call_result<std::vector<grant>> read_source_grants(compared_grants& to, const mirror_tables& tables,
+                                                   const std::string& link, bool is_lance,
+                                                   source_cluster& source) {
+  const auto shown = source.acls({}, -1);
+  if (!shown)
+    return tl::unexpected{shown.error()};
+  if (is_lance && tables.formats >= runtime::migration_level) {
+    auto stored = source.grants();
+    to.state.compares_rules = stored.has_value();
+    if (stored || stored.error().cause != wire::mirror_cause::refused_by_source ||
+        !tables.table.marks_of(link, wire::mirror_mark_kind::rule).empty())
+      return stored;
+    note_left_out(to,
+                  "the source's rules are copied only as far as ACLs can say them, because " +
+                      stored.error().detail,
+                  true);
+  }
+  return std::vector<grant>{shown->begin(), shown->end()};
+}
+
+void sort_topics(grant_state& to, const mirrors& table, const std::string& link,
+                 const upcoming_topics& upcoming, const std::vector<std::string>& local) {
+  const std::set<std::string> existing{local.begin(), local.end()};
+  std::set<std::string> following;
+  for (const auto& name : upcoming.names)
+    if (!existing.contains(name))
+      following.insert(name);
+  for (const auto& [name, row] : table.topics())
+    if (!row->deleted && row->is_forked())
+      to.forked.push_back(name);
+    else if (!row->deleted && row->link == link)
+      following.insert(name);
+  to.following.assign(following.begin(), following.end());
+  for (const auto& name : existing)
+    if (!following.contains(name) && !std::ranges::binary_search(to.forked, name) &&
+        !wire::is_broker_topic(name))
+      to.others.push_back(name);
+}
+
+std::vector<wire::mirror_mark> grant_marks(const std::vector<grant>& grants) {
+  std::vector<wire::mirror_mark> marks(grants.size());
+  std::ranges::transform(grants, marks.begin(), grant_mark);
+  return marks;
 }
 
 } // namespace
 
-bool access_follows(const mirrors& table, std::string_view link) noexcept {
-  bool has_topics = false;
-  for (const auto& entry : table.topics()) {
-    const auto& row = *entry.second;
-    if (row.link != link || row.deleted)
-      continue;
-    if (!row.is_forked())
-      return true;
-    has_topics = true;
-  }
-  return !has_topics;
+// The marks are older than the source's response, so a grant that a cut-over has copied meanwhile
+// is not taken for a revoked one. The rows are newer, so no change after a fork reaches its topic.
+call_result<compared_grants> compare_grants(const std::string& link,
+                                            const upcoming_topics& upcoming, source_cluster& source,
+                                            target_cluster& target) {
+  compared_grants found;
+  const auto before = target.tables();
+  const auto at_source =
+      read_source_grants(found, *before, link, is_lance_cluster(upcoming.cluster), source);
+  const auto present = at_source.and_then([&](const auto&) { return target.grants(); });
+  const auto local = present.and_then([&](const auto&) { return target.topic_names(); });
+  if (!local)
+    return tl::unexpected{local.error()};
+  const auto after = target.tables();
+  for (const auto& each : *at_source)
+    if (const auto* entry = std::get_if<wire::acl>(&each))
+      select_acl(found, *entry, after->table);
+    else
+      select_rule(found, each);
+  auto& state = found.state;
+  state.present = {present->begin(), present->end()};
+  for (const auto& mark : before->table.marks_of(link))
+    if (auto one = marked_grant(mark))
+      state.marked.insert(*std::move(one));
+  sort_topics(state, after->table, link, upcoming, *local);
+  // The end is stored with the next row, unless the operator has asked for that topic.
+  state.has_ended = state.following.empty() ? !access_follows(after->table, link)
+                                            : !access_would_follow(after->table, link);
+  return found;
 }
 
-copied_acls select_acls(std::span<const wire::acl> at_source, const mirrors& table) {
-  copied_acls selected;
-  const auto remark = [&](const std::string& detail) {
-    if (selected.notes.size() < catalog_acl_notes_max)
-      selected.notes.push_back({"acls", {wire::mirror_cause::none, wire::mirror_text(detail)}});
-  };
-  for (const auto& each : at_source) {
-    if (!is_copied_resource(each.resource))
-      continue;
-    if (const auto why = wire::why_invalid(each); !why.empty()) {
-      remark("an ACL of " + wire::mirror_text(each.principal, 255) + " on " +
-             wire::mirror_text(each.name, 255) + " is left out: " + std::string{why});
-    } else if (each == fence_of(each.name) &&
-               !runtime::planted(runtime::plant::mirror_fence_copied)) {
-      if (const auto* row = table.find_topic(each.name); row == nullptr || !row->fenced)
-        remark("the DENY of Write for User:* on " + each.name +
-               " is left out, because the fence of a cut-over has this form");
-    } else {
-      selected.acls.push_back(each);
-    }
-  }
-  std::ranges::sort(selected.acls);
-  selected.acls.erase(std::ranges::unique(selected.acls).begin(), selected.acls.end());
-  return selected;
-}
-
-call_result<std::vector<wire::mirror_note>> copy_acls(const std::string& link, const mirrors& table,
+call_result<std::vector<wire::mirror_note>> copy_acls(const std::string& link,
+                                                      const upcoming_topics& upcoming,
                                                       source_cluster& source,
                                                       target_cluster& target) {
-  const auto at_source = source.acls({}, -1);
-  if (!at_source && at_source.error().cause == wire::mirror_cause::no_fence)
+  const auto compared = compare_grants(link, upcoming, source, target);
+  if (!compared && compared.error().cause == wire::mirror_cause::no_fence)
     return std::vector<wire::mirror_note>{
         {"acls", {wire::mirror_cause::none, "the source has no authorizer, so it has no ACLs"}}};
-  if (!at_source)
-    return tl::unexpected{at_source.error()};
-  auto wanted = select_acls(*at_source, table);
-  const auto stored = target.acls();
-  if (!stored)
-    return tl::unexpected{stored.error()};
-  const std::set<wire::acl> present{stored->begin(), stored->end()};
-  const auto marked = marked_acls(table, link);
-
-  std::vector<wire::acl> added;
-  std::vector<wire::acl> removed;
-  wire::mirror_update before{.link = link};
-  wire::mirror_update after{.link = link};
-  for (const auto& each : wanted.acls) {
-    if (present.contains(each))
-      continue;
-    added.push_back(each);
-    if (!marked.contains(each))
-      before.marked.push_back(catalog_mark_of(each));
-  }
-  for (const auto& each : marked) {
-    if (std::ranges::binary_search(wanted.acls, each))
-      continue;
-    after.unmarked.push_back(catalog_mark_of(each));
-    if (present.contains(each))
-      removed.push_back(each);
-  }
-  if (!added.empty() || !removed.empty()) {
+  if (!compared)
+    return tl::unexpected{compared.error()};
+  auto plan = plan_grants(compared->state);
+  if (!plan.marked.empty() || !plan.added.empty() || !plan.removed.empty()) {
     // The update also confirms that the link still exists.
-    if (const auto updated = target.update(before); !updated)
+    if (const auto updated = target.update({.link = link, .marked = grant_marks(plan.marked)});
+        !updated)
       return tl::unexpected{updated.error()};
-    if (const auto changed = target.change_acls(added, removed); !changed)
+    if (const auto changed = target.change_grants(plan.added, plan.removed); !changed)
       return tl::unexpected{changed.error()};
   }
-  if (!after.unmarked.empty())
-    if (const auto updated = target.update(after); !updated)
+  if (!plan.unmarked.empty())
+    if (const auto updated = target.update({.link = link, .unmarked = grant_marks(plan.unmarked)});
+        !updated)
       return tl::unexpected{updated.error()};
-  return std::move(wanted.notes);
+  plan.notes.insert(plan.notes.begin(), compared->notes.begin(), compared->notes.end());
+  return std::move(plan.notes);
 }
 
 } // namespace lance::cluster::mirror

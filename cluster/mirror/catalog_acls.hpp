@@ -1,20 +1,17 @@
-// One round copies the ACLs of a link. The link marks an ACL before it adds it, and removes only
-// what it has marked, so an operator's own ACLs stay whatever the source does.
+// One round copies the ACLs and rules of a link. The link marks a grant before it adds it, and
+// removes only what it has marked.
 //
 // The functions act only through the source and the target, on the thread that owns them.
 #pragma once
 
 #include <span>
-#include <string_view>
+#include <string>
 #include <vector>
 
+#include "cluster/mirror/grant_plan.hpp"
 #include "cluster/mirror/target_cluster.hpp"
 
 namespace lance::cluster::mirror {
-
-/// Returns false once the link has topics and all of them are own. From then on this cluster
-/// decides on its ACLs and users, so a source that comes back changes none.
-[[nodiscard]] bool access_follows(const mirrors& table, std::string_view link) noexcept;
 
 /// An ACL on the cluster is never copied, because `Alter` there gives tokens and nodes here.
 [[nodiscard]] constexpr bool is_copied_resource(wire::acl_resource resource) noexcept {
@@ -22,15 +19,26 @@ namespace lance::cluster::mirror {
          resource == wire::acl_resource::transactional_id;
 }
 
-struct copied_acls {
-  std::vector<wire::acl> acls{};          ///< The ACLs ascend, and each occurs once.
-  std::vector<wire::mirror_note> notes{}; ///< The notes name what is left out.
+/// The link is about to create these topics of the source with this id.
+struct upcoming_topics {
+  std::string cluster{};
+  std::vector<std::string> names{};
 };
-/// Selects the ACLs of the source that a link copies.
-[[nodiscard]] copied_acls select_acls(std::span<const wire::acl> at_source, const mirrors& table);
+
+struct compared_grants {
+  grant_state state{};
+  std::vector<grant> on_cluster{};        ///< These grants of the source are left out.
+  std::vector<wire::mirror_note> notes{}; ///< The notes name what else is left out.
+};
+/// Reads the rights of both clusters, and changes nothing. The link need not exist. Errors:
+/// no_fence, if the source has no authorizer.
+[[nodiscard]] call_result<compared_grants> compare_grants(const std::string& link,
+                                                          const upcoming_topics& upcoming,
+                                                          source_cluster& source,
+                                                          target_cluster& target);
 
 [[nodiscard]] call_result<std::vector<wire::mirror_note>> copy_acls(const std::string& link,
-                                                                    const mirrors& table,
+                                                                    const upcoming_topics& upcoming,
                                                                     source_cluster& source,
                                                                     target_cluster& target);
 

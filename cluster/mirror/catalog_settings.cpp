@@ -24,9 +24,22 @@ bool depends_on_this_cluster(std::string_view name) noexcept {
                              [&](std::string_view each) { return name.starts_with(each); });
 }
 
+// Kafka before 3.6 has one limit for timestamps in both directions, and by default none. Until 4.0
+// it also stands for each of the newer limits that is not set. The default here is an hour ahead.
+wire::topic_settings with_timestamp_limits(wire::topic_settings all) {
+  constexpr std::string_view older = "message.timestamp.difference.max.ms";
+  const std::string limit{wire::value_of(all, older)};
+  if (limit.empty())
+    return all;
+  std::erase_if(all, [&](const wire::topic_setting& each) { return each.name == older; });
+  for (const auto* name : {"message.timestamp.after.max.ms", "message.timestamp.before.max.ms"})
+    if (const auto value = wire::value_of(all, name);
+        value.empty() || value == "9223372036854775807")
+      wire::set(all, name, limit);
+  return all;
+}
+
 bool is_neutral_setting(std::string_view name, std::string_view value) noexcept {
-  if (name == "message.timestamp.difference.max.ms") // Kafka 3 shows this setting for every topic.
-    return value == "9223372036854775807";
   const auto* known = wire::find_setting(name);
   if (known == nullptr)
     return value.empty();
@@ -36,7 +49,7 @@ bool is_neutral_setting(std::string_view name, std::string_view value) noexcept 
 std::string why_left_out(std::string_view name, std::string_view value,
                          std::optional<std::uint32_t> replicas, tiering_support tiering) {
   const auto* known = wire::find_setting(name);
-  if (known == nullptr || name == wire::keep_for_setting)
+  if (known == nullptr)
     return "topics have no such setting here";
   if (name.ends_with(".throttled.replicas"))
     return "the list names brokers of the source";
@@ -70,11 +83,12 @@ selected_settings select_settings(const wire::topic_settings& effective,
       chosen.left_out.push_back(wire::mirror_text(
           std::string{name} + "=" + wire::mirror_text(value, 64) + ": " + why, 255));
   };
-  for (const auto& each : effective) {
+  for (const auto& each : with_timestamp_limits(effective)) {
     auto value = wire::without_blanks(each.value);
     if (each.name == "cleanup.policy" && value.empty())
       value = wire::empty_list;
-    if (is_neutral_setting(each.name, value) || each.name == wire::retention_rule_setting)
+    if (is_neutral_setting(each.name, value) || each.name == wire::retention_rule_setting ||
+        each.name == wire::keep_for_setting)
       continue;
     if (const auto why = why_left_out(each.name, value, replicas, tiering); !why.empty())
       leave_out(each.name, value, why);
@@ -109,6 +123,24 @@ selected_settings select_settings(const wire::topic_settings& effective,
   wire::set(chosen.kept, wire::remote_enable_setting, "true");
   wire::set(chosen.kept, wire::remote_copy_disable_setting, "true");
   return chosen;
+}
+
+void add_kept_groups(selected_settings& to, const wire::topic_settings& effective,
+                     std::vector<std::string> groups) {
+  const auto known = groups.size();
+  for (auto& each : wire::kept_groups(effective))
+    if (std::ranges::find(groups, each) == groups.end())
+      groups.push_back(std::move(each));
+  if (groups.size() == known)
+    return;
+  std::string list;
+  for (const auto& each : groups)
+    list += (list.empty() ? "" : ",") + each;
+  if (const auto expected = wire::expected_kept_groups(list); expected.empty())
+    wire::set(to.kept, wire::keep_for_setting, list);
+  else if (to.left_out.size() < wire::mirror_notes_max)
+    to.left_out.push_back(wire::mirror_text(
+        std::string{wire::keep_for_setting} + ": with the groups here it is not " + expected, 255));
 }
 
 void add_retention_rule(wire::topic_settings& kept, const wire::topic_settings& effective,

@@ -25,6 +25,10 @@ struct selected_settings {
 select_settings(const wire::topic_settings& effective, std::optional<std::uint32_t> replicas,
                 tiering_support tiering = tiering_support::no_bucket);
 
+/// Adds `keep.for.groups` if the source names a group that the topic here does not keep for yet.
+void add_kept_groups(selected_settings& to, const wire::topic_settings& effective,
+                     std::vector<std::string> groups);
+
 /// Gives a size limit in `kept` the meaning that it has at the source. LANCE before 0.6.0 reports
 /// no rule, so the mirror gets none, and has an upper limit too.
 void add_retention_rule(wire::topic_settings& kept, const wire::topic_settings& effective,

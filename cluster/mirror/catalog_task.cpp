@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/mirror/access_state.hpp"
 #include "cluster/mirror/catalog_acls.hpp"
 #include "cluster/mirror/catalog_topics.hpp"
 
@@ -30,6 +31,7 @@ struct catalog_task::state {
   target_cluster& target;
   catalog_duty topics{};
   catalog_duty acls{};
+  catalog_duty starts{};
   std::shared_ptr<const mirror_tables> seen{};
   std::uint64_t link_revision = 0;
   std::vector<std::pair<std::string, std::uint64_t>> awaited{}; ///< These rows await their topics.
@@ -52,27 +54,54 @@ struct catalog_task::state {
 
   void follow_topics(const wire::mirror_link& row, const mirror_tables& tables) {
     const auto began_ms = target.wall_ms();
-    auto round = copy_topics(row, tables, {}, source, target);
+    auto round = copy_topics(row, tables, {}, source, target, [&](const upcoming_topics& upcoming) {
+      // The source may have created a topic's DENY just before the topic.
+      return follow_acls(row, upcoming);
+    });
     const bool complete = round && !round->incomplete;
     topics.due_ns = target.steady_ns() + (complete ? catalog_topics_interval_ns : catalog_retry_ns);
     topics.error = round ? wire::mirror_error{} : round.error();
     if (round)
       topics.notes = std::move(round->notes);
+    if (round && target.steady_ns() >= starts.due_ns) {
+      starts.notes = find_shortened_copies(row, tables, source, target);
+      starts.due_ns = target.steady_ns() + catalog_acls_interval_ns;
+    }
     if (complete)
       topics.complete_ms = began_ms;
   }
 
-  void follow_acls(const wire::mirror_link& row, const mirror_tables& tables) {
+  bool follow_acls(const wire::mirror_link& row, upcoming_topics upcoming) {
     const auto began_ms = target.wall_ms();
     call_result<std::vector<wire::mirror_note>> notes{};
-    if (row.acls && access_follows(tables.table, link))
-      notes = copy_acls(link, tables.table, source, target);
+    if (row.acls && upcoming.cluster.empty()) { // The id says whether the source has rules.
+      if (const auto catalog = source.catalog({}))
+        upcoming.cluster = catalog->cluster;
+      else
+        notes = tl::unexpected{catalog.error()};
+    }
+    if (row.acls && notes)
+      notes = copy_acls(link, upcoming, source, target);
     acls.due_ns = target.steady_ns() + (notes ? catalog_acls_interval_ns : catalog_retry_ns);
     acls.error = notes ? wire::mirror_error{} : notes.error();
     if (!notes)
-      return;
+      return false;
     acls.notes = std::move(*notes);
     acls.complete_ms = began_ms;
+    return true;
+  }
+
+  [[nodiscard]] std::optional<wire::mirror_note> ended_access() const {
+    const auto* row = seen != nullptr ? seen->table.find_link(link) : nullptr;
+    if (row == nullptr || (!row->acls && !row->users) || access_follows(seen->table, link) ||
+        !seen->table.stage_of(link).has_following)
+      return std::nullopt;
+    return wire::mirror_note{
+        "access",
+        {.detail = "users, and rights on groups, ceased to follow the source when all topics were "
+                   "own. They follow again if " +
+                   std::string{row->acls ? "--acls" : "--users"} +
+                   " is switched off and on, which also brings back what was removed only here"}};
   }
 };
 
@@ -88,16 +117,15 @@ std::uint64_t catalog_task::step() {
   if (row == nullptr)
     return now.target.steady_ns() + catalog_topics_interval_ns;
   now.notice_changes(tables, *row);
-  // The ACLs come first, so that a new topic has its DENYs before it has records.
-  if (now.target.steady_ns() >= now.acls.due_ns)
-    now.follow_acls(*row, *tables);
   if (now.target.steady_ns() >= now.topics.due_ns)
     now.follow_topics(*row, *tables);
+  if (now.target.steady_ns() >= now.acls.due_ns)
+    now.follow_acls(*row, {row->source_cluster});
   return std::min(now.topics.due_ns, now.acls.due_ns);
 }
 
 void catalog_task::refresh() noexcept {
-  state_->topics.due_ns = state_->acls.due_ns = 0;
+  state_->topics.due_ns = state_->acls.due_ns = state_->starts.due_ns = 0;
 }
 
 void catalog_task::describe(wire::mirror_link_facts& facts) const {
@@ -105,7 +133,9 @@ void catalog_task::describe(wire::mirror_link_facts& facts) const {
   facts.error = now.topics.error.is_set() ? now.topics.error : now.acls.error;
   facts.topics_ms = now.topics.complete_ms;
   facts.access_ms = now.acls.complete_ms;
-  for (const auto* duty : {&now.acls, &now.topics})
+  if (auto note = now.ended_access())
+    facts.notes.push_back(*std::move(note));
+  for (const auto* duty : {&now.starts, &now.acls, &now.topics})
     for (const auto& each : duty->notes)
       if (facts.notes.size() < wire::mirror_link_notes_max)
         facts.notes.push_back(each);
@@ -122,7 +152,8 @@ call_result<> copy_shapes(const std::string& link, std::span<const std::string> 
   const auto* row = tables->table.find_link(link);
   if (row == nullptr)
     return failed("the link " + link + " was deleted");
-  const auto round = copy_topics(*row, *tables, topics, source, target);
+  const auto round =
+      copy_topics(*row, *tables, topics, source, target, [](const auto&) { return false; });
   if (!round)
     return tl::unexpected{round.error()};
   if (!round->notes.empty())

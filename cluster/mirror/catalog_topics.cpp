@@ -5,7 +5,9 @@
 #include <set>
 
 #include "cluster/mirror/catalog_settings.hpp"
+#include "cluster/mirror/mirrors_rows.hpp"
 #include "runtime/formats.hpp"
+#include "wire/compaction_settings.hpp"
 #include "wire/remote_settings.hpp"
 
 namespace lance::cluster::mirror {
@@ -82,6 +84,9 @@ class catalog_planner {
                             : selected_settings{local->second.settings, stored->left_out};
     if (effective && tables_.formats >= runtime::retention_rule_level)
       add_retention_rule(chosen.kept, *effective, is_from_lance);
+    if (effective)
+      add_kept_groups(chosen, *effective,
+                      exists ? local->second.kept_groups : std::vector<std::string>{});
     if (!replicas && wire::number_in(wire::value_of(chosen.kept, "min.insync.replicas")) > 1)
       guessed_.insert(topic->name);
     const auto had = exists ? local->second.logs.size() : 0;
@@ -102,6 +107,20 @@ class catalog_planner {
     }
     if (!exists || had != partitions || local->second.settings != chosen.kept)
       changes_.shapes.push_back({topic->name, static_cast<std::uint32_t>(partitions), chosen.kept});
+  }
+
+  void prepare_creations(const std::string& cluster,
+                         const std::function<bool(const upcoming_topics&)>& prepare) {
+    const auto is_new = [this](const auto& each) { return !tables_.topics.contains(each.name); };
+    upcoming_topics upcoming{cluster};
+    for (const auto& each : changes_.shapes)
+      if (is_new(each))
+        upcoming.names.push_back(each.name);
+    if (upcoming.names.empty() || prepare(upcoming))
+      return;
+    std::erase_if(changes_.rows, is_new);
+    std::erase_if(changes_.shapes, is_new);
+    round_.incomplete = true;
   }
 
   void note_unlisted(const source_catalog& catalog, std::span<const std::string> only) {
@@ -166,10 +185,8 @@ class catalog_planner {
   }
 
   void stop(wire::mirror_topic row, const wire::mirror_error& why) {
+    row = stopped_row(std::move(row), why);
     ++row.revision;
-    row.state = wire::mirror_state::stopped;
-    row.step = wire::mirror_step::none;
-    row.error = {why.cause, wire::mirror_text(why.detail)};
     note(row.name, why);
     changes_.rows.push_back(std::move(row));
   }
@@ -213,7 +230,8 @@ std::optional<std::uint32_t> mirrored_replicas(const mirror_tables& tables) noex
 
 call_result<catalog_round> copy_topics(const wire::mirror_link& link, const mirror_tables& tables,
                                        std::span<const std::string> only, source_cluster& source,
-                                       target_cluster& target) {
+                                       target_cluster& target,
+                                       const std::function<bool(const upcoming_topics&)>& prepare) {
   const auto catalog = source.catalog(only);
   if (!catalog)
     return tl::unexpected{catalog.error()};
@@ -235,7 +253,47 @@ call_result<catalog_round> copy_topics(const wire::mirror_link& link, const mirr
       planner.shape(index, effective.at(index), is_lance_cluster(catalog->cluster));
   }
   planner.note_unlisted(*catalog, only);
+  planner.prepare_creations(catalog->cluster, prepare);
   return planner.commit(catalog->cluster, target);
+}
+
+// Version 0.5.0 applied retention and `--since` to such copies. A topic can also become compacted
+// after `--since` has cut it. The source is asked last, because its start only advances.
+std::vector<wire::mirror_note> find_shortened_copies(const wire::mirror_link& link,
+                                                     const mirror_tables& tables,
+                                                     source_cluster& source,
+                                                     target_cluster& target) {
+  std::vector<log_id> logs;
+  std::vector<source_partition> partitions;
+  for (const auto& [name, topic] : tables.topics) {
+    const auto* row = tables.table.find_topic(name);
+    if (row == nullptr || row->link != link.name || !row->is_fetched() ||
+        (link.since_ms > 0 && !wire::is_compacted(topic.settings)))
+      continue;
+    logs.insert(logs.end(), topic.logs.begin(), topic.logs.end());
+    for (std::uint32_t at = 0; at < topic.logs.size(); ++at)
+      partitions.push_back({name, at});
+  }
+  std::vector<wire::mirror_note> notes;
+  if (logs.empty())
+    return notes;
+  const auto extents = target.extents(logs);
+  if (std::ranges::none_of(extents, [](const auto& each) { return each && each->start > 0; }))
+    return notes;
+  const auto starts = source.offsets(partitions, source_position::start, 0);
+  for (std::size_t at = 0; at < logs.size() && notes.size() < wire::mirror_notes_max; ++at) {
+    const auto subject = "topic " + partitions[at].topic;
+    if (extents[at] && starts[at] && *starts[at] < extents[at]->start &&
+        (notes.empty() || notes.back().subject != subject))
+      notes.push_back({subject,
+                       {.detail = "partition " + std::to_string(partitions[at].partition) +
+                                  " begins at offset " + std::to_string(extents[at]->start) +
+                                  " here, and at " + std::to_string(*starts[at]) +
+                                  " at the source. To get these records, exclude the topic from "
+                                  "--topics, delete it here, select it again, and recopy it"},
+                       true});
+  }
+  return notes;
 }
 
 } // namespace lance::cluster::mirror

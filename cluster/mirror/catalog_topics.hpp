@@ -2,11 +2,13 @@
 // through the source and the target, on the thread that owns them.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "cluster/mirror/catalog_acls.hpp"
 #include "cluster/mirror/target_cluster.hpp"
 
 namespace lance::cluster::mirror {
@@ -19,10 +21,18 @@ struct catalog_round {
 };
 
 /// Copies the topics in `only`, or all of the link if the list is empty. The caller has read
-/// `tables` before this call, so the source's response is newer than each row.
+/// `tables` before this call, so the source's response is newer than each row. `prepare` runs
+/// before topics are created, and none is if it fails.
 [[nodiscard]] call_result<catalog_round>
 copy_topics(const wire::mirror_link& link, const mirror_tables& tables,
-            std::span<const std::string> only, source_cluster& source, target_cluster& target);
+            std::span<const std::string> only, source_cluster& source, target_cluster& target,
+            const std::function<bool(const upcoming_topics&)>& prepare);
+
+/// Returns a note for each following topic that lacks old records which the source still has.
+[[nodiscard]] std::vector<wire::mirror_note> find_shortened_copies(const wire::mirror_link& link,
+                                                                   const mirror_tables& tables,
+                                                                   source_cluster& source,
+                                                                   target_cluster& target);
 
 /// Returns why a topic of the source gets no row. The cause is `none` if nothing speaks against it.
 [[nodiscard]] wire::mirror_error why_not_mirrored(const source_topic& topic);

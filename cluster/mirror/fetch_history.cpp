@@ -55,7 +55,7 @@ call_results<copied_tail> tails_of(target_cluster& target, std::span<const tail_
       if (batch.record_batch && batch.bytes.size() >= wire::kafka::batch_head_bytes) {
         const auto head = wire::kafka::read_batch_head(batch.bytes.data());
         if (!head.is_blank()) {
-          tails[at] = copied_tail{head.leader_epoch, batch.end};
+          tails[at] = copied_tail{.epoch = head.leader_epoch, .end = batch.end, .head = head};
           continue;
         }
       }

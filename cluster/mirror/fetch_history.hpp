@@ -3,12 +3,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "cluster/mirror/source_cluster.hpp"
 #include "cluster/mirror/target_cluster.hpp"
+#include "wire/kafka/record_batch.hpp"
 
 namespace lance::cluster::mirror {
 
@@ -19,6 +21,7 @@ struct copied_tail {
   bool is_new = false; ///< The log never had a record.
   /// A return has left the source at `end`. The last batch there may be older than `epoch`.
   bool is_returned = false;
+  std::optional<wire::kafka::batch_head> head{};
 };
 
 struct tail_search {

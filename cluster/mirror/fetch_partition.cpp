@@ -6,8 +6,10 @@
 namespace lance::cluster::mirror {
 
 void fetch_backoff::fail(std::uint64_t now_ns) noexcept {
-  until_ns = now_ns + ((50 * ms_in_ns) << std::min(failures, 5U));
-  failures = std::min(failures + 1, 100U);
+  // Partitions that fail together get the same seed, and so are retried in one request.
+  if (!delays)
+    delays.emplace(50 * ms_in_ns, 1'600 * ms_in_ns, now_ns / s_in_ns);
+  until_ns = now_ns + delays->next_ns();
 }
 
 void fetch_partition::close() noexcept {
@@ -41,8 +43,8 @@ void fetch_context::pause(fetch_partition& part, wire::mirror_error error) {
 }
 
 void fetch_context::retry(fetch_partition& part, wire::mirror_error error) {
-  constexpr unsigned quiet_failures = 7; // The pauses add up to almost five seconds.
-  if (part.pause.failures < quiet_failures)
+  constexpr unsigned quiet_failures = 7; // The pauses add up to about four seconds.
+  if (part.pause.failures() < quiet_failures)
     error = part.shown.progress.error;
   pause(part, std::move(error));
 }

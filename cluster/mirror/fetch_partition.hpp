@@ -13,6 +13,7 @@
 
 #include "cluster/mirror/fetch_history.hpp"
 #include "cluster/mirror/fetcher.hpp"
+#include "runtime/backoff.hpp"
 
 namespace lance::cluster::mirror {
 
@@ -23,9 +24,10 @@ struct fetch_moment {
 
 /// The pause doubles with each failure in a row, from 50 ms to 1.6 s.
 struct fetch_backoff {
-  unsigned failures = 0;
   std::uint64_t until_ns = 0;
+  std::optional<runtime::backoff> delays{};
   void fail(std::uint64_t now_ns) noexcept;
+  [[nodiscard]] std::uint64_t failures() const noexcept { return delays ? delays->failures() : 0; }
 };
 
 /// The target has not confirmed this append yet.
@@ -64,13 +66,19 @@ struct fetch_cursor {
   std::int64_t floor = 0;          ///< The source has no wanted record below this offset.
   /// Earlier leaders of the source may have acknowledged the records below this offset.
   std::int64_t inherited_end = 0;
+  std::int64_t blank_end = 0; ///< The log has only blank batches below this offset.
   bool knows_floor = false;
   bool out_of_range = false;
   bool may_have_open = true; ///< The log may have an open transaction.
   std::optional<fetch_review> review;
   std::optional<fetch_goal> goal;
 
+  /// The next Fetch begins with the last copied batch, to see whether the source still has it.
+  bool compares_tail = false;
+
   [[nodiscard]] std::int64_t fetch_offset() const noexcept {
+    if (compares_tail)
+      return tail->end - 1;
     const bool reviews = review && std::max(review->next, floor) < next;
     return std::max(reviews ? review->next : next, floor);
   }

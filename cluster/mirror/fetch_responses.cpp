@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "cluster/mirror/fetch_markers.hpp"
+#include "cluster/mirror/mirrors_rows.hpp"
+#include "runtime/check.hpp"
 #include "wire/kafka/error_code.hpp"
 #include "wire/kafka/record_batch.hpp"
 
@@ -170,8 +172,7 @@ void take_error(fetch_context& with, fetch_partition& part, std::int16_t code) {
   using wire::mirror_cause;
   using wire::kafka::error_code;
   const auto error = [&](mirror_cause cause) {
-    return error_of(part, cause,
-                    "the source answers Fetch with the error " + std::to_string(code));
+    return error_of(part, cause, "the source answers Fetch with the error " + std::to_string(code));
   };
   part.is_checked = false;
   switch (static_cast<error_code>(code)) {
@@ -226,6 +227,33 @@ std::optional<fetch_moment> completed_moment(fetch_cursor& cursor, std::int64_t 
   return passed ? std::optional{passed->sent} : std::nullopt;
 }
 
+// Compaction may remove records of a batch, or all of it, but changes neither its offsets nor its
+// producer, and no timestamp of a record.
+bool is_same_batch(const wire::kafka::batch_head& copy, const wire::kafka::batch_head& original,
+                   bool is_compacted) noexcept {
+  if (original.base_offset > copy.last_offset())
+    return is_compacted;
+  if (original.last_offset() != copy.last_offset() || original.producer != copy.producer)
+    return false;
+  if (!is_compacted)
+    return original.checksum == copy.checksum;
+  return original.records < copy.records || original.max_timestamp == copy.max_timestamp;
+}
+
+// A response that had no room for the batch proves nothing, and the next Fetch asks again.
+void compare_tail(fetch_context& with, fetch_partition& part, const source_records& response) {
+  if (response.batches.size() < wire::kafka::batch_head_bytes)
+    return;
+  part.cursor->compares_tail = false;
+  if (!is_same_batch(*part.cursor->tail->head,
+                     wire::kafka::read_batch_head(response.batches.data()),
+                     wire::is_compacted(with.topic_of(part).settings)))
+    part.failure = {error_of(part, wire::mirror_cause::recreated,
+                             "the source has other records at offset " +
+                                 std::to_string(response.asked.offset) +
+                                 " than the copy, so its topic was created again")};
+}
+
 } // namespace
 
 std::vector<mirror_frame> take_fetch_response(fetch_context& with, fetch_partition& part,
@@ -238,6 +266,11 @@ std::vector<mirror_frame> take_fetch_response(fetch_context& with, fetch_partiti
   part.shown.progress.source_end = response.watermark;
   cursor.floor = std::max(cursor.floor, std::min(response.start, response.watermark));
 
+  if (cursor.compares_tail) {
+    if (response.asked.offset == cursor.fetch_offset())
+      compare_tail(with, part, response);
+    return {};
+  }
   if (cursor.review && response.asked.offset < cursor.next) {
     if (const auto read = review_transactions(cursor, response); !read)
       count_bad_response(with, part, error_of(part, read.error().cause, read.error().detail));
@@ -254,6 +287,7 @@ std::vector<mirror_frame> take_fetch_response(fetch_context& with, fetch_partiti
     if (!prepare_jump(with, part, first, response.start))
       return {};
     frames = std::move(*blanks);
+    cursor.blank_end = first;
     cursor.review.reset();
     cursor.may_have_open = false;
   }
@@ -269,8 +303,12 @@ std::vector<mirror_frame> take_fetch_response(fetch_context& with, fetch_partiti
     if (cursor.tail->is_new || cursor.start >= cursor.next)
       part.began_ms = sent.wall_ms;
     cursor.tail->is_new = false;
-    if (framed.last_epoch >= 0)
+    LANCE_CHECK(framed.end > cursor.next);
+    if (framed.last_epoch >= 0) {
       cursor.tail = copied_tail{framed.last_epoch, framed.end};
+      if (const auto& last = framed.frames.back(); last.made.empty())
+        cursor.tail->head = wire::kafka::read_batch_head(last.copied.data());
+    }
     part.bad_responses = 0;
   }
   cursor.next = framed.frames.empty() ? first : framed.end;
@@ -343,10 +381,9 @@ void stop_fetched_topic(fetch_context& with, fetch_partition& part) {
     if (auto& own = row.partitions[part.shown.progress.partition].parted; own < 0)
       own = failure.parted >= 0 ? failure.parted : part.cursor->next;
   }
-  row.state = wire::mirror_state::stopped;
-  row.step = wire::mirror_step::none;
-  row.error = failure.error;
-  if (!store_row(with, part, std::move(row)))
+  if (failure.error.cause == wire::mirror_cause::recreated)
+    row.partitions.assign(with.topic_of(part).logs.size(), {.parted = 0});
+  if (!store_row(with, part, stopped_row(std::move(row), failure.error)))
     return;
   with.note({.topic = part.shown.topic, .error = failure.error});
   part.close();

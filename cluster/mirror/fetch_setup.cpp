@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "runtime/plant.hpp"
+#include "wire/compaction_settings.hpp"
 
 namespace lance::cluster::mirror {
 
@@ -260,15 +261,23 @@ void check_fetched_logs(fetch_context& with, const fetch_partitions& parts) {
   };
   raise_floors(with, those([](const fetch_cursor& at) { return !at.knows_floor; }),
                source_position::start);
-  if (with.link_row().since_ms > 0)
-    raise_floors(with,
-                 those([](const fetch_cursor& at) { return !at.knows_floor && at.tail->is_new; }),
-                 source_position::time);
+  if (with.link_row().since_ms > 0) {
+    auto fresh = those([](const fetch_cursor& at) { return !at.knows_floor && at.tail->is_new; });
+    // In a compacted topic an old record may be the current value of its key.
+    std::erase_if(
+        fresh, [&](const auto* part) { return wire::is_compacted(with.topic_of(*part).settings); });
+    raise_floors(with, fresh, source_position::time);
+  }
   check_ends(with,
              those([](const fetch_cursor& at) { return at.out_of_range && at.floor <= at.next; }));
   for (auto* part : those([](const fetch_cursor&) { return true; })) {
     part->cursor->knows_floor = true;
     part->cursor->out_of_range = false;
+    // Without a topic id, a topic that was created again has the same name and may have the same
+    // epoch.
+    const auto& tail = *part->cursor->tail;
+    part->cursor->compares_tail = with.row_of(*part).uuid.empty() && tail.head && tail.epoch >= 0 &&
+                                  !tail.is_returned && part->cursor->floor < tail.end;
     part->is_checked = true;
   }
 }

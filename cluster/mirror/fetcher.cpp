@@ -6,6 +6,8 @@
 
 #include "cluster/mirror/fetch_responses.hpp"
 #include "cluster/mirror/fetch_setup.hpp"
+#include "cluster/mirror/kept_records.hpp"
+#include "runtime/check.hpp"
 #include "runtime/plant.hpp"
 
 namespace lance::cluster::mirror {
@@ -21,6 +23,7 @@ constexpr std::uint64_t fetch_rest_ns = 50 * us_in_ns;
 /// The fetcher cannot wait for the source and the target at once, and alternates at this interval.
 constexpr std::uint64_t fetch_poll_ns = 5 * ms_in_ns;
 constexpr std::uint64_t fetch_trim_ns = s_in_ns;
+constexpr std::uint64_t fetch_low_disk_ns = 2 * s_in_ns;
 /// The broker holds a Fetch only for this time while one of its partitions is left out for a
 /// moment.
 constexpr std::uint32_t fetch_short_wait_ms = 20;
@@ -55,6 +58,8 @@ struct fetcher::state {
   std::uint64_t append_bytes = 0;
   std::size_t appends = 0;
   bool has_more_tails = false;
+  kept_records kept{};
+  std::optional<std::uint64_t> low_disk_check_ns{}; ///< It is set while the disk is at `disk.warn`.
 
   template <class Test>
   [[nodiscard]] fetch_partitions due(Test test) const {
@@ -68,6 +73,7 @@ struct fetcher::state {
 
   void follow_tables();
   void want(log_id log, const wire::mirror_topic& row, std::uint32_t partition);
+  void follow_disk();
   void prepare();
   void trim();
   void start_fetches();
@@ -137,17 +143,32 @@ void fetcher::state::want(log_id log, const wire::mirror_topic& row, std::uint32
   part.is_wanted = true;
 }
 
+// A paused copy frees its disk only by deleting what the source deletes, so it keeps asking for the
+// source's log start offsets.
+void fetcher::state::follow_disk() {
+  if (!with.target.disk_is_short())
+    return low_disk_check_ns.reset();
+  if (with.target.steady_ns() < low_disk_check_ns.value_or(0))
+    return;
+  low_disk_check_ns = with.target.steady_ns() + fetch_low_disk_ns;
+  for (auto* part : wanted) {
+    part->shown.progress.error = {wire::mirror_cause::disk_full,
+                                  "the disk of node " + std::to_string(with.target.self().value) +
+                                      " has reached disk.warn"};
+    part->asked_broker.reset();
+    part->is_checked = false;
+    if (part->cursor)
+      part->cursor->knows_floor = false;
+  }
+}
+
 void fetcher::state::prepare() {
   const auto now = with.target.steady_ns();
   for (auto* part : wanted)
     if (part->failure && part->appends.empty() && part->pause.until_ns <= now)
       stop_fetched_topic(with, *part);
 
-  if (with.target.disk_is_short())
-    for (auto* part : due([](const fetch_partition&) { return true; }))
-      with.pause(*part, {wire::mirror_cause::disk_full,
-                         "the disk of node " + std::to_string(with.target.self().value) +
-                             " has reached disk.warn"});
+  follow_disk();
 
   const auto closed =
       due([](const fetch_partition& part) { return !part.cursor && part.appends.empty(); });
@@ -178,8 +199,13 @@ void fetcher::state::prepare() {
 void fetcher::state::trim() {
   if (with.target.steady_ns() < trim_ns)
     return;
-  const auto start_of = [](const fetch_partition& part) {
-    return std::min(part.cursor->floor, part.shown.progress.end);
+  const auto start_of = [this](const fetch_partition& part) {
+    const auto start = std::min(part.cursor->floor, part.shown.progress.end);
+    // As in other topics, `--keep-for` gives way to a low disk.
+    if (start <= part.cursor->start || low_disk_check_ns)
+      return start;
+    return std::min(start, std::max(part.cursor->blank_end,
+                                    kept.first_kept(*with.tables, part.at(), with.target)));
   };
   const auto behind = due([&](const fetch_partition& part) {
     return part.cursor && start_of(part) > part.cursor->start;
@@ -215,7 +241,7 @@ void fetcher::state::start_fetches() {
     if (!part->leader || !part->cursor || part->failure || part->asked_broker)
       continue;
     const auto& broker = brokers[part->leader->broker];
-    if (broker.sent || now < broker.pause.until_ns)
+    if (broker.sent || now < broker.pause.until_ns || (low_disk_check_ns && broker.responds))
       continue;
     auto& found = by_broker[part->leader->broker];
     if (part->is_due(now) && (part->is_checked || !broker.responds) &&
@@ -348,7 +374,8 @@ void fetcher::state::take(const source_fetched& fetched, std::vector<fetch_outgo
     }
     bytes += response->second->batches.size();
     auto frames = take_fetch_response(with, *part, *response->second, sent);
-    const bool is_behind = part->cursor && part->cursor->next < part->shown.progress.source_end;
+    const bool is_behind = part->cursor && (part->cursor->next < part->shown.progress.source_end ||
+                                            part->cursor->compares_tail);
     lags = lags || is_behind;
     if (frames.empty()) {
       // The next Fetch begins with the first partition for which this response had no room.
@@ -377,6 +404,7 @@ void fetcher::state::take_appended(std::uint64_t wait_ns) {
       continue;
     auto& part = found->second;
     const auto done = part.appends.front();
+    LANCE_CHECK(appends > 0 && done.bytes <= part.append_bytes, appends, done.bytes);
     part.appends.pop_front();
     part.append_bytes -= done.bytes;
     append_bytes -= done.bytes;
@@ -391,7 +419,7 @@ void fetcher::state::take_appended(std::uint64_t wait_ns) {
       continue;
     part.shown.progress.end = done.end;
     part.complete(done.completes);
-    if (part.is_due(with.target.steady_ns()) && part.is_checked) {
+    if (part.is_due(with.target.steady_ns()) && part.is_checked && !low_disk_check_ns) {
       part.pause = {};
       part.shown.progress.error = {};
     }

@@ -15,11 +15,19 @@ bool awaits_restore(const mirrors& table, const wire::mirror_offset& saved) {
          step == wire::mirror_step::restoring;
 }
 
+bool holds_group(const mirrors& table, std::string_view group) {
+  const auto* link = table.link_of_group(group);
+  if (link == nullptr)
+    return false;
+  const auto stage = table.stage_of(link->name);
+  return stage.has_following || !stage.has_failed_over;
+}
+
 bool group_awaits_source(const mirrors& table, std::string_view group, const group_origin& origin,
                          group_access access) {
   if (origin.own || (access == group_access::fetch_offsets && !origin.lowered))
     return false;
-  return table.link_of_group(group) != nullptr;
+  return holds_group(table, group);
 }
 
 bool group_waits(const mirrors& table, std::string_view group, const group_origin& origin,

@@ -12,6 +12,9 @@ namespace lance::cluster::mirror {
 
 enum class group_access : std::uint8_t { join, commit, fetch_offsets };
 
+/// Returns true if a link decides when the group may run here. After a fail-over of its last topic
+/// it no longer does, so that no client waits for a lost source.
+[[nodiscard]] bool holds_group(const mirrors& table, std::string_view group);
 /// Returns true if the client gets 14. A join or commit that waits makes the group wanted.
 [[nodiscard]] bool group_waits(const mirrors& table, std::string_view group,
                                const group_origin& origin, group_access access);

@@ -4,7 +4,7 @@
 namespace lance::cluster {
 
 struct group_origin {
-  bool own = false;             ///< The group has moved here for good.
+  bool own = false;             ///< The group has moved here, so its clients may join and commit.
   bool lowered = false;         ///< An offset was lowered, because its log is behind the source.
   bool empty_at_source = false; ///< The group had no members at the source at the last copy.
   bool copied = false;          ///< A link has copied the group at least once.

@@ -6,7 +6,10 @@
 #include <set>
 #include <utility>
 
-#include "cluster/mirror/group_offsets.hpp"
+#include "cluster/mirror/group_progress.hpp"
+#include "cluster/mirror/takeover_source.hpp"
+#include "runtime/check.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/plant.hpp"
 #include "wire/group_commands.hpp"
 
@@ -24,77 +27,59 @@ constexpr std::uint64_t group_slice_pause_ns = 100 * ms_in_ns;
 constexpr std::size_t group_names_max = 1'000'000;
 /// An unchanged group is sent again at this interval, in case an operator has deleted its copy.
 constexpr std::uint64_t group_resend_ns = 60 * s_in_ns;
-constexpr std::uint64_t group_standstill_ns = 1 * s_in_ns;
-/// A consumer that assigns its partitions itself is no member, and commits every 5 s by default.
-constexpr std::uint64_t group_assigned_standstill_ns = 6 * s_in_ns;
-/// A client waits at most this time for a first commit at the source, or for a topic that is not
-/// created.
-constexpr std::uint64_t group_patience_ns = 60 * s_in_ns;
+/// Interval of the search for groups that read the link's topics, and that it does not select.
+constexpr std::uint64_t overlooked_interval_ns = 60 * s_in_ns;
+/// Kafka deletes offsets with their topic. All its brokers know of that deletion within this time.
+constexpr std::uint64_t removal_delay_ns = 900 * ms_in_ns;
+/// A busy group is often a moment ahead of the copy, which is worth a remark only after this time.
+constexpr std::uint64_t lag_remark_ns = 10 * s_in_ns;
 constexpr std::size_t group_notes_max = 20;
 
-/// The task remembers these facts of a group between its rounds.
-struct group_memo {
-  bool own = false;
-  bool is_copied = false;
-  bool is_split = false;
-  bool had_members = false;
-  std::optional<std::uint64_t> source_sum{};
-  std::uint64_t still_at_ns = 0; ///< The offsets count as standing still from this time on.
-  std::optional<std::uint64_t> sent_sum{};
-  std::uint64_t sent_ns = 0;
-
-  void observe(std::uint64_t sum, bool has_members, std::uint64_t now_ns) noexcept {
-    const bool has_moved = source_sum && *source_sum != sum;
-    if (has_moved && !has_members && !had_members)
-      still_at_ns = now_ns + group_assigned_standstill_ns;
-    else if (has_moved || has_members || !source_sum)
-      still_at_ns = now_ns + group_standstill_ns;
-    source_sum = sum;
-    had_members = has_members;
-  }
+struct group_round {
+  std::vector<std::string> names{}; ///< The names ascend.
+  std::size_t next = 0;
+  std::int64_t began_ms = 0;
+  bool is_listed = false;
+  bool is_complete = true;
+  bool has_overlooked = false;
+  std::set<std::string> new_topics{}; ///< Consumers of these topics wait for the end of the round.
+  std::vector<wire::mirror_note> notes{};
 };
-
-bool group_may_move(const fitted_group& group, const group_memo& memo, std::uint64_t waited_ns,
-                    std::uint64_t now_ns) noexcept {
-  const bool is_patient = waited_ns < group_patience_ns;
-  if (group.lowered || (group.awaits_topic && is_patient))
-    return false;
-  // Members that read no mirrored topic at the source are no reason to wait.
-  if (group.offsets.empty() && (group.reads_others || !is_patient))
-    return true;
-  return !memo.had_members && now_ns >= memo.still_at_ns;
-}
 
 } // namespace
 
 struct group_task::state {
   std::uint64_t step();
-  void note_wanted();
-  void begin_round(const wire::mirror_link& settings, const mirror_tables& tables);
-  void end_round();
+  [[nodiscard]] std::vector<std::string> find_wanted();
+  void begin_round(const wire::mirror_link& settings);
+  void end_round(const wire::mirror_link& settings);
   void copy(const wire::mirror_link& settings, std::span<const std::string> names);
-  void release_without_source(const mirror_tables& tables);
-  void take(const wire::mirror_groups_state& response);
+  void take_failure(const std::string& name, const wire::mirror_error& why);
+  [[nodiscard]] std::optional<wire::mirror_group_change>
+  plan(const std::string& name, fitted_group group, const link_stage& stage,
+       const std::vector<wire::mirror_offset>& at_source);
+  void add_removals(group_progress& progress, fitted_group& group,
+                    const std::vector<wire::mirror_offset>& at_source);
+  void send(std::vector<wire::mirror_group_change> changes, std::int64_t read_ms);
+  void release_without_source(const std::vector<std::string>& wanted);
   void note(const std::string& subject, const wire::mirror_error& error);
+  void repeat_round() noexcept {
+    if (round)
+      round->is_complete = false;
+  }
 
   std::string link;
   source_cluster& source;
   target_cluster& target;
-  std::map<std::string, group_memo, std::less<>> memos{};
-  std::map<std::string, std::uint64_t, std::less<>> wanted{}; ///< A client waits since this time.
-  std::uint64_t wanted_due_ns = 0;
 
-  struct round_state {
-    std::vector<std::string> names{}; ///< The names ascend.
-    std::size_t next = 0;
-    std::int64_t began_ms = 0;
-    bool is_listed = false;
-    bool is_complete = true;
-    std::vector<wire::mirror_note> notes{};
-  };
-  std::optional<round_state> round{};
+  std::shared_ptr<const mirror_tables> tables{};
+  std::map<std::string, group_progress, std::less<>> groups{};
+  std::optional<group_round> round{};
+  std::uint64_t link_revision = 0;
   std::uint64_t round_due_ns = 0;
-  bool source_answers = true;
+  std::uint64_t wanted_due_ns = 0;
+  std::uint64_t overlooked_due_ns = 0;
+  bool source_responds = true;
   std::int64_t complete_ms = 0;
   std::vector<wire::mirror_note> notes{};
 };
@@ -107,198 +92,301 @@ void group_task::state::note(const std::string& subject, const wire::mirror_erro
     to.push_back({std::move(text), error});
 }
 
-void group_task::state::take(const wire::mirror_groups_state& response) {
-  for (const auto& name : response.own) {
-    memos[name].own = true;
-    wanted.erase(name);
+// Returns the groups for which clients wait here.
+std::vector<std::string> group_task::state::find_wanted() {
+  auto response = target.change_groups(link, {});
+  if (!response)
+    note("groups", response.error());
+  auto wanted = response ? std::move(response->wanted) : std::vector<std::string>{};
+  std::ranges::sort(wanted);
+  for (auto& [name, progress] : groups)
+    if (progress.wanted_ns && !std::ranges::binary_search(wanted, name))
+      progress.wanted_ns.reset();
+  for (const auto& name : wanted) {
+    auto& progress = groups[name];
+    progress.wanted_ns = progress.wanted_ns.value_or(target.steady_ns());
+    progress.own = false; // An own group may have been deleted since.
   }
+  return wanted;
 }
 
-void group_task::state::note_wanted() {
-  const auto response = target.change_groups(link, {});
-  if (!response) {
-    wanted.clear();
-    return note("groups", response.error());
-  }
-  const auto before = std::exchange(wanted, {});
-  for (const auto& name : response->wanted) {
-    const auto known = before.find(name);
-    wanted.emplace(name, known == before.end() ? target.steady_ns() : known->second);
-    memos[name].own = false; // An own group may have been deleted since.
-  }
-}
-
-void group_task::state::begin_round(const wire::mirror_link& settings,
-                                    const mirror_tables& tables) {
-  round = round_state{.began_ms = target.wall_ms()};
+void group_task::state::begin_round(const wire::mirror_link& settings) {
+  round = group_round{.began_ms = target.wall_ms(),
+                      .has_overlooked = target.steady_ns() >= overlooked_due_ns};
   round_due_ns = target.steady_ns() + group_round_ns;
+  if (round->has_overlooked)
+    overlooked_due_ns = target.steady_ns() + overlooked_interval_ns;
+  for (const auto& mark : tables->table.marks_of(link, wire::mirror_mark_kind::offsets_pending))
+    if (tables->topics.contains(mark.key))
+      round->new_topics.insert(mark.key);
   // The catalog fails if the address now leads to another cluster, whose groups are not the link's.
   std::vector<std::string> any;
-  for (const auto& [name, row] : tables.table.topics())
+  for (const auto& [name, row] : tables->table.topics())
     if (any.empty() && row->link == link)
       any.push_back(name);
   const auto catalog = source.catalog(any);
-  source_answers = catalog.has_value();
-  if (!catalog)
-    return note("groups", catalog.error());
-  auto listed = source.groups();
+  source_responds = catalog.has_value();
+  auto listed = catalog.and_then([this](const source_catalog&) { return source.groups(); });
   if (!listed)
-    return note("groups", listed.error());
+    return settings.groups.empty() ? void() : note("groups", listed.error());
   round->is_listed = true;
+  // The copy of a group that the source has deleted has to lose its offsets too.
+  for (const auto& [name, progress] : groups)
+    if (progress.is_copied && !progress.own &&
+        (progress.source_sum != 0U || !progress.sent_sum || !progress.absent.empty()))
+      listed->push_back(name);
+  std::ranges::sort(*listed);
+  listed->erase(std::ranges::unique(*listed).begin(), listed->end());
   for (auto& name : *listed) {
-    const auto* its = tables.table.link_of_group(name);
-    if (its == nullptr || its->name != settings.name)
+    if (tables->table.link_of_group(name) != &settings &&
+        !(round->has_overlooked && is_overlooked(settings, name)))
       continue;
-    if (!wire::valid_group_name(name))
-      note("group " + name, {.detail = "the name is not valid here, so the group is not copied"});
-    else if (round->names.size() < group_names_max)
+    if (round->names.size() < group_names_max)
       round->names.push_back(std::move(name));
     else
       note("groups", {wire::mirror_cause::bad_answer, "the source has over 1,000,000 groups"});
   }
-  std::ranges::sort(round->names);
-  round->names.erase(std::ranges::unique(round->names).begin(), round->names.end());
 }
 
-void group_task::state::end_round() {
+void group_task::state::end_round(const wire::mirror_link& settings) {
   if (round->is_listed)
-    std::erase_if(memos, [&](const auto& each) {
-      return !wanted.contains(each.first) && !std::ranges::binary_search(round->names, each.first);
+    std::erase_if(groups, [&](const auto& each) {
+      return !each.second.wanted_ns && !std::ranges::binary_search(round->names, each.first) &&
+             (round->has_overlooked || !is_overlooked(settings, each.first));
     });
-  if (round->is_listed && round->is_complete)
-    complete_ms = round->began_ms;
+  if (round->is_listed && round->is_complete) {
+    wire::mirror_update done{.link = link};
+    for (const auto& topic : round->new_topics)
+      done.unmarked.push_back({wire::mirror_mark_kind::offsets_pending, topic});
+    if (done.unmarked.empty() || target.update(done))
+      complete_ms = round->began_ms;
+  }
   notes = std::move(round->notes);
   round.reset();
+}
+
+void group_task::state::take_failure(const std::string& name, const wire::mirror_error& why) {
+  note("group " + name, why);
+  auto& progress = groups[name];
+  progress.miss(target.steady_ns());
+  progress.remark = {.detail = why.detail, .blocks = true};
+  if (why.cause == wire::mirror_cause::unreachable)
+    repeat_round();
 }
 
 // The members are counted first, so the offsets of an empty group include its last commit.
 void group_task::state::copy(const wire::mirror_link& settings,
                              std::span<const std::string> names) {
-  using runtime::plant;
+  const auto read_ms = target.wall_ms();
   const auto members = source.members(names);
-  auto responses = source.group_offsets(names);
+  auto responses = source.group_offsets(names, false);
+  LANCE_CHECK(members.size() == names.size() && responses.size() == names.size());
   std::vector<std::size_t> known;
   std::vector<std::vector<wire::mirror_offset>> offsets;
   for (std::size_t at = 0; at < names.size(); ++at) {
-    if (members[at] && responses[at]) {
+    const bool is_selected = tables->table.link_of_group(names[at]) == &settings;
+    if (is_selected && !wire::valid_group_name(names[at])) {
+      take_failure(names[at], {.detail = "the name is not valid here, so the group is not copied"});
+    } else if (members[at] && responses[at]) {
       known.push_back(at);
       offsets.push_back(*std::move(responses[at]));
-      continue;
+    } else if (is_selected) {
+      take_failure(names[at], members[at] ? responses[at].error() : members[at].error());
     }
-    // A group with transactions has unstable offsets in many rounds, which is no fault.
-    const auto& why = members[at] ? responses[at].error() : members[at].error();
-    if (!members[at] || why.cause != wire::mirror_cause::unreachable)
-      note("group " + names[at], why);
-    auto& memo = memos[names[at]];
-    memo.still_at_ns = std::max(memo.still_at_ns, target.steady_ns() + group_standstill_ns);
-    if (round && why.cause == wire::mirror_cause::unreachable && (!members[at] || !memo.sent_sum))
-      round->is_complete = false;
   }
-  auto fitted = fit_group_offsets(settings, *target.tables(), target, offsets);
-  const auto now_ns = target.steady_ns();
+
+  auto fitted = fit_group_offsets(settings, *target.tables(), source, target, offsets);
+  const auto stage = tables->table.stage_of(link);
   std::vector<wire::mirror_group_change> changes;
-  std::vector<std::pair<group_memo*, std::uint64_t>> sums;
   for (std::size_t at = 0; at < known.size(); ++at) {
     const auto& name = names[known[at]];
-    auto& group = fitted[at];
-    auto& memo = memos[name];
-    memo.observe(group.source_sum, *members[known[at]] > 0, now_ns);
-    memo.is_split = memo.own && memo.had_members && !group.offsets.empty();
-    if (memo.own && !runtime::planted(plant::mirror_copy_after_own))
+    auto& progress = groups[name];
+    progress.remark = uncopied_offsets(settings, tables->table, name, fitted[at]);
+    if (tables->table.link_of_group(name) != &settings) {
+      progress = {.remark = progress.remark};
       continue;
-    const auto waiting = wanted.find(name);
-    const bool moves = waiting != wanted.end()
-                           ? group_may_move(group, memo, now_ns - waiting->second, now_ns)
-                           : runtime::planted(plant::mirror_idle_group_owned) &&
-                                 group_may_move(group, memo, 0, now_ns);
-    const auto sum = group.sum * 4 + (group.lowered ? 2U : 0U) + (memo.had_members ? 1U : 0U);
-    const bool is_new = memo.sent_sum != sum || now_ns >= memo.sent_ns + group_resend_ns;
-    if (!moves && (!is_new || (group.offsets.empty() && !group.lowered && !memo.is_copied)))
-      continue;
-    sums.emplace_back(&memo, sum);
-    changes.push_back({name,
-                       moves ? wire::mirror_group_verb::release : wire::mirror_group_verb::copy,
-                       group.lowered, !memo.had_members, std::move(group.offsets)});
+    }
+    if (round)
+      for (const auto& topic : fitted[at].awaited)
+        round->new_topics.erase(topic);
+    progress.observe(fitted[at], *members[known[at]] > 0, target.steady_ns());
+    if (auto change = plan(name, std::move(fitted[at]), stage, offsets[at]))
+      changes.push_back(*std::move(change));
+    else
+      progress.copied_ms = read_ms;
   }
-  if (changes.empty())
+  if (!changes.empty())
+    send(std::move(changes), read_ms);
+}
+
+// The copy may be all that is left of a topic that the source has lost, and then keeps its offsets.
+void group_task::state::add_removals(group_progress& progress, fitted_group& group,
+                                     const std::vector<wire::mirror_offset>& at_source) {
+  std::set<std::pair<std::string_view, std::uint32_t>> present;
+  for (const auto& each : at_source)
+    present.emplace(each.topic, each.partition);
+  std::erase_if(progress.absent, [&](const auto& each) {
+    return present.contains({each.topic, each.partition});
+  });
+  if (progress.absent.empty() || target.steady_ns() < progress.absent_ns + removal_delay_ns)
     return;
-  const auto response = send_group_changes(link, target, std::move(changes));
-  for (const auto& [memo, sum] : sums) {
-    memo->is_copied = memo->is_copied || response.has_value();
-    memo->sent_sum = response ? std::optional{sum} : std::nullopt;
-    memo->sent_ns = now_ns;
+  std::set<std::string> topics;
+  for (const auto& each : progress.absent)
+    topics.insert(each.topic);
+  const auto catalog = source.catalog(std::vector<std::string>{topics.begin(), topics.end()});
+  if (!catalog)
+    return;
+  for (auto& each : std::exchange(progress.absent, {}))
+    if (const auto* row = tables->table.find_topic(each.topic);
+        row != nullptr && row->is_fetched() && find_source_topic(catalog, *row)) {
+      group.offsets.push_back(std::move(each));
+      group.sources.emplace_back();
+      progress.sent_sum.reset();
+    }
+}
+
+// Returns nothing if the coordinator has all that the source has.
+std::optional<wire::mirror_group_change>
+group_task::state::plan(const std::string& name, fitted_group group, const link_stage& stage,
+                        const std::vector<wire::mirror_offset>& at_source) {
+  using runtime::plant;
+  auto& progress = groups[name];
+  const auto now_ns = target.steady_ns();
+  const bool merges = tables->formats >= runtime::migration_level;
+  if (progress.own && !merges && !runtime::planted(plant::mirror_copy_after_own))
+    return std::nullopt;
+  if (!progress.absent.empty())
+    add_removals(progress, group, at_source);
+  if (now_ns - progress.reached_ns > lag_remark_ns && !progress.remark.blocks)
+    progress.remark.detail = "the copy of " + group.lagging + " has not reached its offset";
+
+  bool moves = false;
+  if (progress.wanted_ns || runtime::planted(plant::mirror_idle_group_owned)) {
+    auto obstacle = progress.obstacle(group, stage, now_ns);
+    // Only a release needs stable offsets. A busy group with transactions never has them.
+    if (obstacle.empty() && !progress.has_members && progress.may_read_link)
+      if (const auto stable = source.group_offsets({&name, 1}, true).front();
+          !stable || !std::ranges::is_permutation(*stable, at_source))
+        obstacle = "a transaction at the source is committing its offsets";
+    moves = obstacle.empty();
+    if (!moves)
+      progress.remark.detail = std::move(obstacle);
   }
-  if (response)
-    take(*response);
-  else
+
+  const auto sum = (group.sum + group.source_sum) * 16 + (progress.wanted_ns ? 8U : 0U) +
+                   (progress.own ? 4U : 0U) + (group.is_lowered() ? 2U : 0U) +
+                   (progress.has_members ? 1U : 0U);
+  const bool has_copy = !group.offsets.empty() || group.is_lowered() || progress.is_copied ||
+                        (merges && progress.wanted_ns);
+  const bool may_be_split = progress.has_members && progress.may_read_link;
+  if (!moves && ((progress.sent_sum == sum && now_ns < progress.sent_ns + group_resend_ns) ||
+                 (!has_copy && !may_be_split)))
+    return std::nullopt;
+  progress.sent_sum = sum;
+  progress.sent_ns = now_ns;
+  if (!moves && !has_copy)
+    return wire::mirror_group_change{name, wire::mirror_group_verb::inspect};
+  auto change = copy_of(name, std::move(group), *tables, progress.own);
+  change.empty_at_source = !progress.has_members;
+  if (moves)
+    change.verb = wire::mirror_group_verb::release;
+  return change;
+}
+
+void group_task::state::send(std::vector<wire::mirror_group_change> changes, std::int64_t read_ms) {
+  std::vector<std::pair<std::string, wire::mirror_group_verb>> sent;
+  sent.reserve(changes.size());
+  for (const auto& each : changes)
+    sent.emplace_back(each.group, each.verb);
+  auto response = send_group_changes(link, target, std::move(changes));
+  if (!response) {
+    for (const auto& [name, verb] : sent)
+      groups[name].sent_sum.reset();
     note("groups", response.error());
-  if (!response && round)
-    round->is_complete = false;
+    return repeat_round();
+  }
+  std::ranges::sort(response->own);
+  for (const auto& [name, verb] : sent) {
+    auto& progress = groups[name];
+    const bool was_own =
+        std::exchange(progress.own, std::ranges::binary_search(response->own, name));
+    progress.is_copied = progress.is_copied || verb != wire::mirror_group_verb::inspect;
+    if (progress.own)
+      progress.wanted_ns.reset();
+    // The coordinator has ignored the change. The next one says that the group is known to be own.
+    if (progress.own && !was_own && verb == wire::mirror_group_verb::copy)
+      repeat_round();
+    else
+      progress.copied_ms = read_ms;
+  }
+  for (auto& each : response->merged) {
+    auto& progress = groups[each.group];
+    if (each.is_deferred)
+      progress.sent_sum.reset();
+    if (progress.absent != each.copied)
+      progress.absent_ns = target.steady_ns();
+    progress.absent = std::move(each.copied);
+  }
 }
 
 // The coordinator knows whether the last copy found a group empty, also after a change of leader.
-void group_task::state::release_without_source(const mirror_tables& tables) {
-  std::vector<std::string> open_topics;
-  bool has_own_topic = false;
-  for (const auto& [name, row] : tables.table.topics())
-    if (row->link == link && row->is_forked())
-      has_own_topic = true;
-    else if (row->link == link && tables.topics.contains(name))
-      open_topics.push_back(name);
-  if (!has_own_topic)
+void group_task::state::release_without_source(const std::vector<std::string>& wanted) {
+  for (const auto& name : wanted)
+    groups[name].remark.detail = "the source does not respond, and may have newer offsets";
+  if (!tables->table.stage_of(link).has_forked)
     return;
-  auto candidates = wanted;
-  const auto offsets = target.group_offsets_in(open_topics);
+  std::vector<std::string> following;
+  for (const auto& [name, row] : tables->table.topics())
+    if (row->link == link && !row->is_forked() && tables->topics.contains(name))
+      following.push_back(name);
+  const auto offsets = target.group_offsets_in(following);
   if (!offsets)
     return note("groups", offsets.error());
+  std::set<std::string> candidates{wanted.begin(), wanted.end()};
   for (const auto& each : *offsets)
     candidates.erase(each.group);
   if (candidates.empty())
     return;
   std::vector<wire::mirror_group_change> changes;
   changes.reserve(candidates.size());
-  for (const auto& [name, since_ns] : candidates)
+  for (const auto& name : candidates)
     changes.push_back(
         {.group = name, .verb = wire::mirror_group_verb::release, .source_away = true});
   if (const auto response = target.change_groups(link, changes))
-    take(*response);
+    for (const auto& name : response->own)
+      groups[name] = {.own = true, .copied_ms = groups[name].copied_ms};
 }
 
 std::uint64_t group_task::state::step() {
-  const auto tables = target.tables();
+  tables = target.tables();
   const auto* settings = tables->table.find_link(link);
-  if (settings == nullptr || settings->groups.empty()) {
-    memos.clear();
-    wanted.clear();
-    notes.clear();
-    round.reset();
+  if (settings == nullptr)
     return target.steady_ns() + group_round_ns;
-  }
-  if (!round && target.steady_ns() >= round_due_ns)
-    begin_round(*settings, *tables);
+  if (std::exchange(link_revision, settings->revision) != settings->revision)
+    overlooked_due_ns = 0;
+  const bool copies = !settings->groups.empty();
+  if (!round && target.steady_ns() >= (copies ? round_due_ns : overlooked_due_ns))
+    begin_round(*settings);
   if (target.steady_ns() >= wanted_due_ns) {
     wanted_due_ns = target.steady_ns() + group_round_ns;
-    note_wanted();
-    std::vector<std::string> names;
-    names.reserve(wanted.size());
-    for (const auto& [name, since_ns] : wanted)
-      names.push_back(name);
-    if (!names.empty() && source_answers)
-      copy(*settings, names);
-    else if (!names.empty())
-      release_without_source(*tables);
+    const auto wanted = copies || round ? find_wanted() : std::vector<std::string>{};
+    if (!wanted.empty() && source_responds)
+      copy(*settings, wanted);
+    else if (!wanted.empty())
+      release_without_source(wanted);
   }
+  const auto due_ns = copies ? std::min(round_due_ns, wanted_due_ns) : wanted_due_ns;
   if (!round)
-    return std::min(round_due_ns, wanted_due_ns);
+    return due_ns;
   const auto left = std::span<const std::string>{round->names}.subspan(round->next);
   const auto slice = left.first(std::min(left.size(), group_slice_size));
   round->next += slice.size();
   if (!slice.empty())
     copy(*settings, slice);
   if (slice.size() == left.size())
-    end_round();
+    end_round(*settings);
   const auto rested_ns = target.steady_ns() + group_slice_pause_ns;
-  return round ? rested_ns : std::max(rested_ns, std::min(round_due_ns, wanted_due_ns));
+  return round ? rested_ns : std::max(rested_ns, due_ns);
 }
 
 group_task::group_task(std::string link, source_cluster& source, target_cluster& target)
@@ -310,6 +398,12 @@ std::uint64_t group_task::step() {
   return state_->step();
 }
 
+void group_task::refresh() noexcept {
+  state_->overlooked_due_ns = 0;
+  for (auto& [name, progress] : state_->groups)
+    progress.sent_sum.reset();
+}
+
 void group_task::describe(wire::mirror_link_facts& facts) const {
   const auto add = [](auto& to, const auto& item) {
     if (to.size() < wire::mirror_link_notes_max)
@@ -319,16 +413,33 @@ void group_task::describe(wire::mirror_link_facts& facts) const {
   facts.groups_copied = facts.groups_own = 0;
   facts.groups_waiting.clear();
   facts.groups_split.clear();
-  for (const auto& [name, memo] : state_->memos) {
-    facts.groups_own += memo.own ? 1U : 0U;
-    facts.groups_copied += memo.is_copied && !memo.own ? 1U : 0U;
-    if (memo.is_split)
+  for (const auto& [name, progress] : state_->groups) {
+    facts.groups_own += progress.own ? 1U : 0U;
+    facts.groups_copied += progress.is_copied && !progress.own ? 1U : 0U;
+    if (progress.is_split())
       add(facts.groups_split, name);
+    if (progress.wanted_ns)
+      add(facts.groups_waiting, name);
   }
-  for (const auto& [name, since_ns] : state_->wanted)
-    add(facts.groups_waiting, name);
   for (const auto& each : state_->notes)
     add(facts.notes, each);
+}
+
+wire::mirror_group_list group_task::list() const {
+  constexpr std::size_t bytes_max = wire::mirror_call_bytes_max / 3;
+  wire::mirror_group_list found;
+  for (const auto& [name, progress] : state_->groups)
+    if (auto status = progress.status(name))
+      found.groups.push_back(*std::move(status));
+  std::ranges::stable_sort(found.groups, {}, [](const wire::mirror_group_status& each) {
+    return std::pair{!each.blocks, each.detail.empty()};
+  });
+  std::size_t fitting = 0;
+  for (std::size_t bytes = 0; fitting < found.groups.size() && bytes < bytes_max; ++fitting)
+    bytes += wire::size_in_bytes(found.groups[fitting]);
+  found.more = found.groups.size() - fitting;
+  found.groups.resize(fitting);
+  return found;
 }
 
 } // namespace lance::cluster::mirror

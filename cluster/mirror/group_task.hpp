@@ -24,16 +24,14 @@ class group_task {
   std::uint64_t step();
   /// Sets the members about groups, and adds its notes.
   void describe(wire::mirror_link_facts& facts) const;
+  /// Lists as many groups as fit into a report, beginning with those that need attention.
+  [[nodiscard]] wire::mirror_group_list list() const;
+  /// Makes the next round compare all groups, and search for those that the link overlooks.
+  void refresh() noexcept;
 
  private:
   struct state;
   std::unique_ptr<state> state_;
 };
-
-/// Makes the groups of the link own that have offsets in these topics, whatever members they have
-/// at the source. With a source their offsets are copied once more; a fail-over has none.
-[[nodiscard]] call_result<> release_groups(const std::string& link,
-                                           std::span<const std::string> topics,
-                                           source_cluster* source, target_cluster& target);
 
 } // namespace lance::cluster::mirror

@@ -29,8 +29,13 @@ bool append_permit::is_open(term present) const noexcept {
 write_route route_write(const wire::mirror_topic* row, bool can_forward) noexcept {
   if (row == nullptr || row->stores_writes())
     return write_route::store;
-  return can_forward && row->state == wire::mirror_state::forwarding ? write_route::forward
-                                                                     : write_route::wait;
+  return can_forward && row->forwards() ? write_route::forward : write_route::wait;
+}
+
+bool pauses_writes(const wire::mirror_topic* row) noexcept {
+  return row != nullptr && (row->step == wire::mirror_step::holding ||
+                            (row->state == wire::mirror_state::sealing &&
+                             row->earlier == wire::mirror_state::forwarding));
 }
 
 bool checks_transactions(const wire::mirror_topic* row) noexcept {

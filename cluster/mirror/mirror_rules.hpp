@@ -32,6 +32,9 @@ enum class write_route : std::uint8_t { store, forward, wait };
 /// tables are current.
 [[nodiscard]] write_route route_write(const wire::mirror_topic* row, bool can_forward) noexcept;
 
+/// Returns true while an operation interrupts producers that could write before it, and will again
+/// after it. Their requests are then held instead of refused.
+[[nodiscard]] bool pauses_writes(const wire::mirror_topic* row) noexcept;
 /// Returns whether the leader asks coordinators about open transactions, and aborts unknown ones.
 [[nodiscard]] bool checks_transactions(const wire::mirror_topic* row) noexcept;
 /// Returns whether a producer whose last batch begins at `last_offset` may skip sequences.

@@ -215,6 +215,31 @@ const wire::mirror_link* mirrors::link_of_group(std::string_view group) const no
   return nullptr;
 }
 
+link_stage mirrors::stage_of(std::string_view link) const noexcept {
+  link_stage stage;
+  for (const auto& [name, row] : topics_) {
+    if (row->link != link || row->deleted)
+      continue;
+    (row->is_forked() ? stage.has_forked : stage.has_following) = true;
+    stage.has_failed_over = stage.has_failed_over || (row->is_forked() && row->order.failover);
+  }
+  return stage;
+}
+
+std::span<const wire::mirror_mark> mirrors::marks_of(std::string_view link,
+                                                     wire::mirror_mark_kind kind) const {
+  const auto found = marks_.find(link);
+  if (found == marks_.end())
+    return {};
+  const auto& all = *found->second;
+  return {std::ranges::lower_bound(all, kind, {}, &wire::mirror_mark::kind),
+          std::ranges::upper_bound(all, kind, {}, &wire::mirror_mark::kind)};
+}
+
+bool mirrors::has_mark(std::string_view link, const wire::mirror_mark& mark) const {
+  return std::ranges::binary_search(marks_of(link, mark.kind), mark, mark_precedes);
+}
+
 std::vector<wire::mirror_mark> mirrors::marks_of(std::string_view link) const {
   const auto found = marks_.find(link);
   return found == marks_.end() ? std::vector<wire::mirror_mark>{} : *found->second;

@@ -65,6 +65,14 @@ struct mirror_refusal {
 };
 [[nodiscard]] mirror_refusal unknown_link(std::string_view name);
 
+/// Says how far the topics of a link have come. Deleted topics do not count.
+struct link_stage {
+  bool has_following = false; ///< A topic is not forked.
+  bool has_forked = false;
+  bool has_failed_over = false;
+  [[nodiscard]] bool is_finished() const noexcept { return has_forked && !has_following; }
+};
+
 class mirrors {
  public:
   template <class Row>
@@ -76,13 +84,13 @@ class mirrors {
   };
   /// Plans an operator's command for all selected topics, or for none.
   [[nodiscard]] tl::expected<planned_change, mirror_refusal>
-  plan_change(const wire::change_mirror_request& asked, const metadata& topics,
-              std::int64_t now_ms) const;
+  plan_change(const wire::change_mirror_request& asked, const metadata& topics, std::int64_t now_ms,
+              std::uint32_t formats) const;
   /// Plans the source's id, the marks, the saved offsets and the rows of an update. A row with
   /// another revision than the next, or with a transition that the design lacks, goes to `refused`.
   [[nodiscard]] tl::expected<std::vector<mirror_entry>, mirror_refusal>
   plan_update(const wire::mirror_update& asked, const metadata& topics,
-              std::vector<wire::mirror_note>& refused) const;
+              std::vector<wire::mirror_note>& refused, std::uint32_t formats) const;
 
   /// Errors leave the table as it was: fenced (an earlier revision), throttled (a bound).
   result<> apply(const mirror_entry& entry);
@@ -103,6 +111,10 @@ class mirrors {
   /// Returns the first link whose patterns match the group.
   [[nodiscard]] const wire::mirror_link* link_of_group(std::string_view group) const noexcept;
   [[nodiscard]] std::vector<wire::mirror_mark> marks_of(std::string_view link) const;
+  [[nodiscard]] std::span<const wire::mirror_mark> marks_of(std::string_view link,
+                                                            wire::mirror_mark_kind kind) const;
+  [[nodiscard]] bool has_mark(std::string_view link, const wire::mirror_mark& mark) const;
+  [[nodiscard]] link_stage stage_of(std::string_view link) const noexcept;
   /// Returns the offsets that the running recopies have saved, or null.
   [[nodiscard]] const std::vector<wire::mirror_offset>* saved_offsets() const noexcept {
     return saved_.get();

@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <set>
 
+#include "cluster/mirror/access_state.hpp"
 #include "cluster/mirror/mirrors.hpp"
 #include "cluster/mirror/mirrors_chunks.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
+#include "runtime/formats.hpp"
 #include "wire/topic_names.hpp"
 
 namespace lance::cluster::mirror {
@@ -74,9 +76,11 @@ mirror_plan plan_link_removal(const mirrors& table, const std::string& link,
       gone.step = wire::mirror_step::none;
       planned.entries.emplace_back(mirror_topic_kept{std::move(gone)});
     } else if (row->state != wire::mirror_state::own) {
-      return plan_refused("topic " + name + " is " + std::string{wire::to_text(row->state)} +
-                          ": take the link's topics over first, with lnc mirror cutover " + link +
-                          " '*' or lnc mirror failover " + link + " '*'");
+      return plan_refused(
+          "topic " + name + " is " + std::string{wire::to_text(row->state)} +
+          ": take the link's topics over first, with lnc mirror cutover " + link +
+          " '*' or lnc mirror failover " + link +
+          " '*'. To give a copy up instead, exclude it from --topics and delete it");
     }
   }
   planned.entries.emplace_back(mirror_link_removed{link});
@@ -161,6 +165,23 @@ wire::mirror_error error_of_changed_row(const wire::mirror_topic& before,
   return {};
 }
 
+// The marks precede the rows, so no consumer finds a new topic before its offsets are known.
+void plan_pending_offsets(const mirrors& table, const wire::mirror_link& link,
+                          std::vector<mirror_entry>& entries) {
+  std::vector<wire::mirror_mark> marks;
+  for (const auto& entry : entries) {
+    const auto* kept = std::get_if<mirror_topic_kept>(&entry);
+    if (kept == nullptr || link.groups.empty())
+      continue;
+    const auto* before = table.find_topic(kept->row.name);
+    if (before == nullptr ||
+        (kept->row.step == wire::mirror_step::restoring && before->step != kept->row.step))
+      marks.push_back({wire::mirror_mark_kind::offsets_pending, kept->row.name});
+  }
+  for (auto& some : in_entry_chunks(marks))
+    entries.insert(entries.begin(), mirror_marks_changed{link.name, std::move(some), {}});
+}
+
 // Returns nothing if the row may be written.
 std::optional<wire::mirror_error> refusal_of_mirror_row(const mirrors& table,
                                                         const wire::mirror_topic& row,
@@ -189,14 +210,20 @@ mirror_refusal unknown_link(std::string_view name) {
 
 tl::expected<mirrors::planned_change, mirror_refusal>
 mirrors::plan_change(const wire::change_mirror_request& asked, const metadata& topics,
-                     std::int64_t now_ms) const {
+                     std::int64_t now_ms, std::uint32_t formats) const {
   if (asked.verb == wire::mirror_verb::create)
     return plan_new_link(*this, asked.link, now_ms);
   const auto* link = find_link(asked.link.name);
   if (link == nullptr)
     return tl::unexpected{unknown_link(asked.link.name)};
+  const bool is_upgraded = formats >= runtime::migration_level;
+  const auto with_access_state = [&](planned_change change) {
+    if (is_upgraded)
+      plan_access_state(*this, *link, change.entries);
+    return change;
+  };
   if (asked.verb == wire::mirror_verb::set)
-    return plan_link_settings(*this, *link, asked.link);
+    return plan_link_settings(*this, *link, asked.link).map(with_access_state);
   if (asked.verb == wire::mirror_verb::remove)
     return plan_link_removal(*this, link->name, topics);
   const auto selected = topics_selected(*this, asked, topics);
@@ -207,16 +234,18 @@ mirrors::plan_change(const wire::change_mirror_request& asked, const metadata& t
     auto next = row_after_verb(*topics_.at(name), asked, topics.find(name) != nullptr, now_ms);
     if (!next)
       return plan_refused(std::move(next.error()));
+    if (*next && is_upgraded && (*next)->step == wire::mirror_step::quieting)
+      (*next)->state = (*next)->earlier; // Producers continue while the cut-over is prepared.
     if (*next)
       planned.entries.emplace_back(mirror_topic_kept{std::move(**next)});
     planned.answer.topics.push_back(name);
   }
-  return planned;
+  return with_access_state(std::move(planned));
 }
 
 tl::expected<std::vector<mirror_entry>, mirror_refusal>
 mirrors::plan_update(const wire::mirror_update& asked, const metadata& topics,
-                     std::vector<wire::mirror_note>& refused) const {
+                     std::vector<wire::mirror_note>& refused, std::uint32_t formats) const {
   const auto* link = find_link(asked.link);
   if (link == nullptr)
     return tl::unexpected{unknown_link(asked.link)};
@@ -251,6 +280,10 @@ mirrors::plan_update(const wire::mirror_update& asked, const metadata& topics,
       return plan_refused("the update has two rows of topic " + row.name);
     else
       entries.emplace_back(mirror_topic_kept{std::move(row)});
+  }
+  if (formats >= runtime::migration_level) {
+    plan_pending_offsets(*this, *link, entries);
+    plan_access_state(*this, *link, entries);
   }
   return entries;
 }

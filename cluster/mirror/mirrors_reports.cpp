@@ -20,12 +20,46 @@ void mirror_reports::take(const wire::mirror_report& report, const mirrors& tabl
   for (const auto& name : report.refused_names)
     if (link.refused_ns.size() < refused_names_max || link.refused_ns.contains(name))
       link.refused_ns[name] = now_ns;
+  link.reported_ns[report.node] = now_ns;
+  for (const auto& addition : report.additions) {
+    if (!addition.groups.empty())
+      link.groups = addition.groups.front();
+    for (const auto& each : addition.forwarding)
+      if (row_of(each.topic) != nullptr)
+        take_forwarding(each, now_ns);
+  }
   for (const auto& each : report.topics)
     if (const auto* row = row_of(each.name); row != nullptr && each.revision <= row->revision)
       take_topic(report.node, each, *row, topics.find(each.name), now_ns);
-  for (const auto& each : report.excess)
-    if (row_of(each.topic) != nullptr)
-      topics_[each.topic].beyond_fork = each.beyond_fork;
+  for (const auto& each : report.excess) {
+    if (row_of(each.topic) == nullptr)
+      continue;
+    auto& heard = topics_[each.topic];
+    if (heard.beyond_fork.value_or(each.beyond_fork) < each.beyond_fork)
+      heard.direct_ns = now_ns;
+    heard.beyond_fork = each.beyond_fork;
+  }
+}
+
+void mirror_reports::take_forwarding(const wire::mirror_forwarding& report, std::uint64_t now_ns) {
+  auto& heard = topics_[report.topic];
+  if (report.error.is_set()) {
+    heard.forward_error = report.error;
+    heard.forward_error_ns = now_ns;
+  }
+  for (const auto& each : report.ranges)
+    if (each.partition < wire::mirror_partitions_max && each.from >= 0)
+      heard.partitions[each.partition].writes.add_forwarded(each.from, each.end);
+}
+
+// Returns the time before which all running nodes have reported what they forwarded.
+std::uint64_t mirror_reports::settled_ns(const std::string& link, std::uint64_t now_ns) const {
+  constexpr std::uint64_t response_delay_ns = 900 * ms_in_ns;
+  auto oldest_ns = now_ns;
+  for (const auto& [node, reported_ns] : links_.at(link).reported_ns)
+    if (now_ns <= reported_ns + away_ns)
+      oldest_ns = std::min(oldest_ns, reported_ns);
+  return oldest_ns - std::min(oldest_ns, response_delay_ns);
 }
 
 void mirror_reports::take_topic(node_id node, const wire::mirror_topic_report& report,
@@ -44,15 +78,27 @@ void mirror_reports::take_topic(node_id node, const wire::mirror_topic_report& r
   from.jumped = report.jumped;
   if (known == nullptr || report.revision < heard.first_revision)
     return;
+  if (row.state == wire::mirror_state::returning) { // Its batches are no direct writes.
+    for (auto& [number, partition] : heard.partitions)
+      partition.writes = {};
+    return;
+  }
+  const auto settled = settled_ns(row.link, now_ns);
   for (const auto& each : report.partitions) {
     if (each.partition >= known->policy.partitions)
       continue;
     // A former leader's committed end stays true, but its successor does not know it.
-    auto& [progress, heard_ns] = heard.partitions[each.partition];
+    auto& [progress, heard_ns, writes] = heard.partitions[each.partition];
     progress.end = std::max(progress.end, each.end);
     progress.complete_ms = std::max(progress.complete_ms, each.complete_ms);
-    if (each.source_end >= 0)
+    if (each.source_end >= 0) {
       progress.source_end = each.source_end;
+      writes.add_source_end(each.source_end, now_ns);
+      writes.settle(settled);
+      heard.direct_ns = std::max(heard.direct_ns, writes.direct_ns());
+      if (heard.observed_ns == 0)
+        heard.observed_ns = now_ns;
+    }
     progress.error = each.error;
     heard_ns = now_ns;
   }
@@ -87,10 +133,16 @@ wire::mirror_standing mirror_reports::standing_of(const wire::mirror_topic& row,
           std::ranges::all_of(holders, knows)};
 }
 
-wire::mirror_link_status mirror_reports::status_of(const wire::mirror_link& link) const {
+wire::mirror_link_status mirror_reports::status_of(const wire::mirror_link& link,
+                                                   bool all_groups) const {
   wire::mirror_link_status status{.link = link};
   if (const auto heard = links_.find(link.name); heard != links_.end()) {
     status.facts = heard->second.facts;
+    for (const auto& each : heard->second.groups.groups)
+      if (all_groups ||
+          (!each.detail.empty() && status.groups.size() < wire::mirror_link_notes_max))
+        status.groups.push_back(each);
+    status.more_groups = all_groups ? heard->second.groups.more : 0;
     for (const auto& [name, refused_ns] : heard->second.refused_ns)
       status.refused_names.push_back(name);
   }
@@ -99,7 +151,8 @@ wire::mirror_link_status mirror_reports::status_of(const wire::mirror_link& link
 
 wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& row,
                                                     const metadata& topics, bool partitions,
-                                                    std::uint64_t now_ns) const {
+                                                    std::uint64_t now_ns,
+                                                    std::int64_t now_ms) const {
   wire::mirror_topic_status status{.row = row, .error = row.error};
   wire::mirror_error of_partition;
   if (!partitions)
@@ -112,19 +165,28 @@ wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& ro
   const auto& heard = found == topics_.end() ? silent : found->second;
   status.partition_count = known->policy.partitions;
   status.jumped = heard.jumped;
-  status.beyond_fork = row.state == wire::mirror_state::own ? heard.beyond_fork : 0;
+  status.beyond_fork = row.state == wire::mirror_state::own ? heard.beyond_fork.value_or(0) : 0;
+  const auto wall_ms = [&](std::uint64_t at_ns) {
+    return at_ns == 0 || now_ms == 0
+               ? 0
+               : now_ms - static_cast<std::int64_t>((now_ns - at_ns) / ms_in_ns);
+  };
+  status.observed_ms = wall_ms(heard.observed_ns);
+  status.direct_write_ms = wall_ms(heard.direct_ns);
   status.complete_ms = std::numeric_limits<std::int64_t>::max();
   bool has_lag = !row.is_forked();
   std::uint64_t lag = 0;
   for (std::uint32_t partition = 0; partition < status.partition_count; ++partition) {
     wire::mirror_progress progress;
+    wire::mirror_direct_writes writes;
     if (row.is_forked() && partition < row.partitions.size()) {
       const auto& fork = row.partitions[partition];
       progress = {.end = fork.fork, .source_end = fork.source_end, .complete_ms = fork.complete_ms};
     } else if (const auto at = heard.partitions.find(partition);
                at != heard.partitions.end() && heard.id == known->id) {
       progress = at->second.progress;
-      if (!row.is_fetched() || now_ns > at->second.heard_ns + trouble_lasts_ns)
+      writes = at->second.writes.found();
+      if (!row.is_fetched() || now_ns > at->second.heard_ns + error_lasts_ns)
         progress.error = {};
     }
     progress.partition = partition;
@@ -138,7 +200,12 @@ wire::mirror_topic_status mirror_reports::status_of(const wire::mirror_topic& ro
       of_partition = progress.error;
     if (partitions)
       status.partitions.push_back(std::move(progress));
+    if (partitions && now_ms != 0 && !row.is_forked())
+      status.direct_writes.push_back(writes);
   }
+  if (!of_partition.is_set() && row.state == wire::mirror_state::forwarding &&
+      now_ns <= heard.forward_error_ns + away_ns)
+    of_partition = heard.forward_error;
   // Only a fetched topic has errors of partitions. The error in its row is that of a failed
   // operation, and stays until the next one, so it must not hide why the copy waits now.
   if (of_partition.is_set())

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cluster/mirror/mirrors_shapes.hpp"
+#include "runtime/check.hpp"
 #include "wire/compaction_settings.hpp"
 
 namespace lance::cluster::mirror {
@@ -71,6 +72,8 @@ std::string flaw_of_link_patterns(const std::vector<std::string>& patterns, cons
 std::string state_text(const wire::mirror_topic& row) {
   if (row.deleted)
     return "deleted";
+  if (row.prepares_cutover())
+    return "being cut over";
   return is_in_recopy(row) ? "being copied again" : std::string{wire::to_text(row.state)};
 }
 
@@ -93,10 +96,12 @@ verb_effect effect_of_verb(const wire::mirror_topic& row, wire::mirror_verb verb
     return {rests(state::forwarding), rests(state::following), state::forwarding, step::none,
             "only a topic that is following can forward"};
   case wire::mirror_verb::follow:
+    if (rests(state::stopped) && row.forwards())
+      return {false, true, state::stopped, step::none};
     return {rests(state::following), rests(state::forwarding), state::following, step::none,
             "only a topic that is forwarding can end it"};
   case wire::mirror_verb::cutover:
-    return {rests(state::own) || (seals && row.step != step::undoing),
+    return {rests(state::own) || row.prepares_cutover() || (seals && row.step != step::undoing),
             rests(state::following) || rests(state::forwarding), state::sealing, step::quieting,
             "a cut-over needs a topic that is following or forwarding; lnc mirror failover takes "
             "it over as it is"};
@@ -192,17 +197,29 @@ row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request&
   next.step = effect.step;
   next.deleted = false;
   next.ordered_ms = now_ms;
-  if (row.state != wire::mirror_state::sealing)
-    next.earlier = recopies ? wire::mirror_state::stopped : row.state;
+  if (recopies)
+    next.earlier = row.forwards() ? wire::mirror_state::forwarding : wire::mirror_state::stopped;
+  else if (row.state != wire::mirror_state::sealing)
+    next.earlier = row.state;
   const bool fails_over = asked.verb == wire::mirror_verb::failover;
   next.order = asked.order;
   // Producers may skip sequences after a fail-over until a return has ended.
   next.order.failover =
       fails_over || (asked.verb == wire::mirror_verb::give_back && row.order.failover);
   next.order.renumber = asked.order.renumber && asked.verb == wire::mirror_verb::give_back;
-  if (!fails_over || row.state != wire::mirror_state::stopped)
+  if (recopies || row.state != wire::mirror_state::stopped)
     next.error = {};
   return std::optional{std::move(next)};
+}
+
+wire::mirror_topic stopped_row(wire::mirror_topic row, const wire::mirror_error& why) {
+  LANCE_CHECK(!row.is_forked() && why.is_set());
+  if (row.state != wire::mirror_state::sealing)
+    row.earlier = row.forwards() ? wire::mirror_state::forwarding : wire::mirror_state::following;
+  row.state = wire::mirror_state::stopped;
+  row.step = wire::mirror_step::none;
+  row.error = {why.cause, wire::mirror_text(why.detail)};
+  return row;
 }
 
 bool may_follow(const wire::mirror_topic& before, const wire::mirror_topic& after) noexcept {
@@ -210,6 +227,9 @@ bool may_follow(const wire::mirror_topic& before, const wire::mirror_topic& afte
   using step = wire::mirror_step;
   const auto reaches = [&](state in, step at) { return after.state == in && after.step == at; };
   if (reaches(before.state, before.step))
+    return true;
+  if (before.prepares_cutover() &&
+      (reaches(before.state, step::none) || reaches(state::sealing, step::quieting)))
     return true;
   switch (before.state) {
   case state::following:
@@ -245,7 +265,8 @@ std::vector<mirror_entry> plan_reading_only(const mirrors& table) {
     auto next = *row;
     next.order.fence = false;
     next.order.renumber = false; // The recopy of a return would end in `forwarding`.
-    const bool cuts_over = row->state == state::sealing && !row->order.failover;
+    const bool cuts_over =
+        row->prepares_cutover() || (row->state == state::sealing && !row->order.failover);
     if (cuts_over || row->state == state::returning) {
       next.step = wire::mirror_step::none;
       next.error = {wire::mirror_cause::local_failure,
@@ -257,6 +278,8 @@ std::vector<mirror_entry> plan_reading_only(const mirrors& table) {
       next.state = state::following;
     else if (row->state == state::returning)
       next.state = state::own;
+    if (next.forwards())
+      next.earlier = state::following;
     if (next == *row)
       continue;
     ++next.revision;

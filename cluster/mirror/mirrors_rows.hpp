@@ -29,6 +29,8 @@ namespace lance::cluster::mirror {
 row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request& asked, bool exists,
                std::int64_t now_ms);
 
+/// Returns the row of a topic whose copy cannot continue. A topic that forwards keeps doing so.
+[[nodiscard]] wire::mirror_topic stopped_row(wire::mirror_topic row, const wire::mirror_error& why);
 /// Returns whether a task may take a row from one state and step to the other.
 [[nodiscard]] bool may_follow(const wire::mirror_topic& before,
                               const wire::mirror_topic& after) noexcept;

@@ -58,6 +58,8 @@ plan_shape(const mirrors& table, const topic_facts& facts, std::string_view link
                          "the topic has " + std::to_string(shape.partitions) + " partitions");
   wire::topic_change_request request{.name = shape.name, .policy = policy_of_shape(shape)};
   auto& policy = request.policy;
+  if (const auto kept = wire::value_of(shape.settings, wire::keep_for_setting); !kept.empty())
+    wire::set(policy.settings, wire::keep_for_setting, kept);
   if (current == nullptr) {
     // After a cut-over, `acks=all` has to mean a majority, as in a topic of Kafka's clients.
     if (!facts.alone && facts.places.nodes().size() > 1)
@@ -100,13 +102,15 @@ mirror_tables mirror_tables_of(const mirrors& table, const metadata& topics,
     mirrored_topic one{known->id,
                        {log_of(known->id)},
                        shape_settings_of(known->policy.settings),
-                       known->policy.replicas};
+                       known->policy.replicas,
+                       wire::kept_groups(known->policy.settings)};
     for (std::uint32_t partition = 1; partition < known->policy.partitions; ++partition) {
       const auto* placed = places.find(known->id, partition);
       if (placed == nullptr)
         break;
       one.logs.push_back(placed->log);
     }
+    tables.names.emplace(known->id, name);
     tables.topics.emplace_hint(tables.topics.end(), name, std::move(one));
   }
   return tables;

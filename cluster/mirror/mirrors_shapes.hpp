@@ -12,7 +12,7 @@
 namespace lance::cluster::mirror {
 
 /// A local setting names nodes or groups of this cluster, or repeats another setting. No shape
-/// changes it.
+/// removes it, and a shape has only `keep.for.groups`, when the source has added a group.
 [[nodiscard]] bool is_local_setting(std::string_view name) noexcept;
 
 /// Returns the entry that creates or changes the topic, or nothing if the topic has the shape.

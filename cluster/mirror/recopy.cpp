@@ -185,6 +185,7 @@ call_result<> recopy_replace(const wire::mirror_topic& row, source_cluster& sour
       .link = row.link,
       .revision = row.revision,
       .step = wire::mirror_step::restoring,
+      .earlier = row.forwards() ? wire::mirror_state::forwarding : wire::mirror_state::following,
       .order = {.renumber = row.order.renumber, .timeout_ms = row.order.timeout_ms},
       .ordered_ms = row.ordered_ms,
       .uuid = there->uuid,
@@ -243,7 +244,7 @@ call_result<> recopy_restore(const wire::mirror_topic& row, source_cluster& sour
   }
   auto next = row;
   next.step = wire::mirror_step::none;
-  if (row.order.renumber) // The recopy is the last part of a return.
+  if (row.forwards() || row.order.renumber) // The latter is the last part of a return.
     next.state = wire::mirror_state::forwarding;
   return store_next_row(target, std::move(next));
 }

@@ -43,9 +43,11 @@ call_result<std::vector<fetched_batch>> split_batches(const source_records& resp
   std::vector<fetched_batch> batches;
   auto next = response.asked.offset;
   auto left = response.batches;
-  while (left.size() >= batch_head_bytes) {
+  while (left.size() > version_byte) { // An old message can be shorter than a batch's head.
     if (left[version_byte] != std::byte{batch_version})
       return failed_with(mirror_cause::old_format, where + " has records of before Kafka 0.11");
+    if (left.size() < batch_head_bytes)
+      break;
     const auto head = read_batch_head(left.data());
     const auto size = static_cast<std::size_t>(std::max(head.length, 0)) + length_end_byte;
     if (size < batch_head_bytes || head.base_offset < 0 || head.last_offset_delta < 0 ||

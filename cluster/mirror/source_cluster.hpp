@@ -6,12 +6,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "cluster/mirror/grant.hpp"
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
 #include "runtime/uuid.hpp"
@@ -102,6 +104,8 @@ struct source_producer {
   std::int64_t producer = -1;
   std::int32_t last_sequence = -1;
   std::int64_t open_from = -1; ///< The producer's open transaction begins at this offset.
+  std::int64_t last_write_ms = -1;
+  bool has_markers = false; ///< The producer has ended a transaction in the partition.
 };
 struct source_transaction {
   std::string id{};
@@ -111,6 +115,13 @@ struct source_transaction {
   std::int32_t timeout_ms = 0;
   std::vector<std::string> topics{};
 };
+
+/// Removes the transactional ids that are not to be described. The elements have only their `id`,
+/// `state` and `producer`.
+using transaction_filter = std::function<void(std::vector<source_transaction>&)>;
+
+/// What the source decides for a resource without any ACL.
+enum class default_access : std::uint8_t { unknown, denied, allowed };
 
 class source_cluster {
  public:
@@ -155,13 +166,18 @@ class source_cluster {
   /// authorizer.
   [[nodiscard]] virtual call_result<std::vector<wire::acl>> acls(const wire::acl_filter& filter,
                                                                  std::int32_t broker) = 0;
+  /// Returns the ACLs and rules of a LANCE as they are stored, which acls() can only approximate.
+  [[nodiscard]] virtual call_result<std::vector<grant>> grants() = 0;
+  [[nodiscard]] virtual default_access access_without_acls() = 0;
   [[nodiscard]] virtual call_result<> create_acls(std::span<const wire::acl> acls) = 0;
   [[nodiscard]] virtual call_result<> delete_acls(std::span<const wire::acl> acls) = 0;
 
   [[nodiscard]] virtual call_results<std::vector<source_producer>>
   producers(std::span<const source_partition> partitions) = 0;
-  /// Lists and describes all transactional ids that the credentials may see.
-  [[nodiscard]] virtual call_result<std::vector<source_transaction>> transactions() = 0;
+  /// Lists the transactional ids that the credentials may see, and describes those that the filter
+  /// keeps. Errors: old_format, from Kafka before 3.0.
+  [[nodiscard]] virtual call_result<std::vector<source_transaction>>
+  transactions(const transaction_filter& filter) = 0;
   /// Sends InitProducerId, which aborts the open transaction and fences its producer.
   [[nodiscard]] virtual call_result<> abort_transaction(const std::string& id) = 0;
 
@@ -170,9 +186,10 @@ class source_cluster {
   /// Counts the members under both of Kafka's protocols. An unknown group has none.
   [[nodiscard]] virtual call_results<std::uint32_t>
   members(std::span<const std::string> groups) = 0;
-  /// Asks for stable offsets, so a group with offsets in an open transaction fails.
+  /// Returns the committed offsets. With `stable`, a group with offsets in an open transaction
+  /// fails.
   [[nodiscard]] virtual call_results<std::vector<wire::mirror_offset>>
-  group_offsets(std::span<const std::string> groups) = 0;
+  group_offsets(std::span<const std::string> groups, bool stable) = 0;
   /// All offsets belong to one group, which has to be empty.
   [[nodiscard]] virtual call_result<> commit(std::span<const wire::mirror_offset> offsets) = 0;
 };

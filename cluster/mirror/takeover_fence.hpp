@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,9 @@
 
 namespace lance::cluster::mirror {
 
+/// Says what the source needs before a topic without any ACL can be fenced.
+[[nodiscard]] std::string first_acl_advice(const std::string& topic, default_access usual);
+
 class takeover_fences {
  public:
   explicit takeover_fences(source_cluster& source) : source_(source) {}
@@ -20,6 +24,8 @@ class takeover_fences {
   /// Returns whether the fence exists. Errors: no_fence, if the source has no authorizer, or if a
   /// new fence would lock out the readers.
   [[nodiscard]] call_result<bool> exists(const std::string& topic);
+  /// Fails as exists() does, and also if no response could prove that the fence holds.
+  [[nodiscard]] call_result<> is_possible(const source_topic& topic);
   /// These brokers check the rights of a batch and pass it to its leader, as LANCE's nodes do.
   void set_forwarders(std::vector<std::int32_t> brokers) { forwarders_ = std::move(brokers); }
   /// Succeeds if each forwarder and each leader of a partition of the topic shows the fence.
@@ -31,6 +37,7 @@ class takeover_fences {
   [[nodiscard]] const call_result<std::vector<wire::acl>>& acls_at(std::int32_t broker);
 
   source_cluster& source_;
+  std::optional<default_access> default_;
   std::vector<std::int32_t> forwarders_;
   std::map<std::int32_t, call_result<std::vector<wire::acl>>> acls_;
 };

@@ -5,7 +5,8 @@
 
 #include "cluster/mirror/catalog_task.hpp"
 #include "cluster/mirror/fetch_history.hpp"
-#include "cluster/mirror/group_task.hpp"
+#include "cluster/mirror/group_moves.hpp"
+#include "runtime/check.hpp"
 #include "runtime/plant.hpp"
 
 namespace lance::cluster::mirror {
@@ -14,25 +15,11 @@ namespace {
 
 constexpr std::uint64_t takeover_quiet_ns = s_in_ns;
 
-tl::unexpected<wire::mirror_error> waiting_for(const std::string& detail) {
-  return tl::unexpected{
-      wire::mirror_error{wire::mirror_cause::timed_out, wire::mirror_text(detail)}};
-}
-
 tl::unexpected<wire::mirror_error> log_failed(std::size_t partition, errc code) {
   return tl::unexpected{wire::mirror_error{wire::mirror_cause::local_failure,
                                            "partition " + std::to_string(partition) +
                                                " of this cluster answers " +
                                                std::string{wire_code(code)}}};
-}
-
-// Waiting does not cure these causes, so a cut-over fails at once.
-bool is_fatal(wire::mirror_cause cause) noexcept {
-  using wire::mirror_cause;
-  return cause == mirror_cause::no_fence || cause == mirror_cause::not_authorized ||
-         cause == mirror_cause::login_refused || cause == mirror_cause::bad_credentials ||
-         cause == mirror_cause::address_refused || cause == mirror_cause::other_cluster ||
-         cause == mirror_cause::recreated || cause == mirror_cause::truncated;
 }
 
 bool checks_fence(const wire::mirror_topic& row) noexcept {
@@ -42,6 +29,7 @@ bool checks_fence(const wire::mirror_topic& row) noexcept {
 // Returns the row with its forks, in the state `own`.
 call_result<wire::mirror_topic> own_row(wire::mirror_topic own,
                                         std::span<const result<wire::mirror_log_state>> sealed) {
+  LANCE_CHECK(own.step == wire::mirror_step::stopping);
   own.state = wire::mirror_state::own;
   own.error = {};
   own.partitions.resize(sealed.size());
@@ -58,6 +46,7 @@ call_result<wire::mirror_topic> own_row(wire::mirror_topic own,
   for (std::uint32_t at = 0; at < sealed.size(); ++at) {
     if (!sealed[at])
       return log_failed(at, sealed[at].error().code);
+    LANCE_CHECK(sealed[at]->stable <= sealed[at]->end);
     own.partitions[at].fork = sealed[at]->end;
     own.partitions[at].stable = sealed[at]->stable;
     own.partitions[at].source_end = -1;
@@ -134,11 +123,6 @@ void takeover_round::cut_over(std::vector<takeover_topic>& topics) {
   look(topics);
   for (auto& topic : topics) {
     const auto done = topic.there.and_then([&](const source_topic* there) -> call_result<> {
-      if (topic.row.order.fence && lacks_epochs(*there))
-        return tl::unexpected{wire::mirror_error{
-            wire::mirror_cause::no_fence,
-            "the source tells no leader epochs, as a LANCE behind one address does, so no fence is "
-            "certain: stop its producers, and use --fence none"}};
       switch (topic.row.step) {
       case mirror_step::quieting:
         return quiet(topic, *there);
@@ -208,8 +192,8 @@ call_result<> takeover_round::quiet(takeover_topic& topic, const source_topic& t
   auto& memory = *topic.memory;
   // A cut-over that cannot fence fails before it has made producers wait for long.
   if (topic.row.order.fence && memory.ends.empty())
-    if (const auto exists = fences_.exists(topic.row.name); !exists)
-      return tl::unexpected{exists.error()};
+    if (auto possible = fences_.is_possible(there); !possible)
+      return possible;
   if (!topic.nodes_know)
     return waiting_for("a node of this cluster has not confirmed that it forwards no more");
   auto& ends = topic.ends;
@@ -228,7 +212,7 @@ call_result<> takeover_round::quiet(takeover_topic& topic, const source_topic& t
     go_to(topic.row, wire::mirror_step::fencing);
     return {};
   }
-  if (memory.sequences && is_overdue(topic.row))
+  if (memory.sequences && is_overdue(topic.row, target_.wall_ms()))
     return tl::unexpected{still_written_by(*memory.sequences, source_sequences_of(source_, there))};
   return waiting_for("the source's ends have not yet stood still for a second");
 }
@@ -238,7 +222,7 @@ call_result<> takeover_round::fence(takeover_topic& topic, const source_topic& t
     const auto exists = fences_.exists(topic.row.name);
     if (!exists)
       return tl::unexpected{exists.error()};
-    if (!*exists && is_overdue(topic.row))
+    if (!*exists && is_overdue(topic.row, target_.wall_ms()))
       return waiting_for("the source does not show the fence");
     // A fence that the operator has created is not the link's, so `undoing` leaves it alone.
     if (!*exists && !topic.row.fenced) {
@@ -278,7 +262,7 @@ call_result<> takeover_round::drain(takeover_topic& topic, const source_topic& t
   if (!ends && ends.error().cause == wire::mirror_cause::open_transactions) {
     if (auto aborted = abort_named(row); !aborted)
       return aborted;
-    if (is_overdue(row) && transactions())
+    if (is_overdue(row, target_.wall_ms()) && transactions())
       return tl::unexpected{open_in(*transactions(), row.name)};
   }
   if (!ends)
@@ -288,11 +272,9 @@ call_result<> takeover_round::drain(takeover_topic& topic, const source_topic& t
     if (!extents[at])
       return log_failed(at, extents[at].error().code);
     if (extents[at]->end != (*ends)[at])
-      return waiting_for("the copy of partition " + std::to_string(at) + " ends at " +
-                         std::to_string(extents[at]->end) + ", and the source at " +
-                         std::to_string((*ends)[at]));
+      return lagging_copy(at, extents[at]->end, (*ends)[at]);
   }
-  drained_.push_back(row);
+  drained_.push_back(&topic);
   return {};
 }
 
@@ -361,15 +343,16 @@ call_result<> takeover_round::abort_named(const wire::mirror_topic& row) {
 void takeover_round::import_for_drained() {
   if (drained_.empty())
     return;
-  transactions_.reset();
-  const auto imported = transactions().and_then([this](const std::vector<source_transaction>& all) {
-    return target_.import_transactions(imports_of(all));
-  });
-  for (const auto& row : drained_)
-    if (imported || (row.order.force && !transactions()))
-      go_to(row, wire::mirror_step::stopping);
+  std::vector<const source_topic*> asked;
+  asked.reserve(drained_.size());
+  for (const auto* topic : drained_)
+    asked.push_back(*topic->there);
+  const auto imported = imports_.run(asked, source_, target_);
+  for (const auto* topic : drained_)
+    if (imported || topic->row.order.force)
+      go_to(topic->row, wire::mirror_step::stopping);
     else
-      wait_or_fail(row, imported.error());
+      wait_or_fail(topic->row, imported.error());
 }
 
 void takeover_round::read_extents(const std::vector<takeover_topic*>& topics) {
@@ -411,7 +394,7 @@ void takeover_round::seal(const std::vector<takeover_topic*>& topics) {
 
 const call_result<std::vector<source_transaction>>& takeover_round::transactions() {
   if (!transactions_)
-    transactions_ = source_.transactions();
+    transactions_ = open_transactions_of(source_);
   return *transactions_;
 }
 
@@ -420,11 +403,8 @@ const std::vector<log_id>* takeover_round::logs_of(const wire::mirror_topic& row
   return topic != tables_.topics.end() ? &topic->second.logs : nullptr;
 }
 
-bool takeover_round::is_overdue(const wire::mirror_topic& row) const noexcept {
-  return target_.wall_ms() - row.ordered_ms >= static_cast<std::int64_t>(row.order.timeout_ms);
-}
-
 void takeover_round::go_to(wire::mirror_topic row, wire::mirror_step step) {
+  LANCE_CHECK((row.state == wire::mirror_state::sealing) == (step != wire::mirror_step::none));
   row.step = step;
   ++row.revision;
   changed_.push_back(std::move(row));
@@ -432,10 +412,10 @@ void takeover_round::go_to(wire::mirror_topic row, wire::mirror_step step) {
 
 void takeover_round::wait_or_fail(const wire::mirror_topic& row, const wire::mirror_error& error) {
   using wire::mirror_step;
-  const bool fails = is_overdue(row) || is_fatal(error.cause);
+  const bool fails = is_overdue(row, target_.wall_ms()) || is_fatal(error.cause);
   if (fails) {
     auto failed = row;
-    failed.error = error;
+    failed.error = cutover_error(error);
     if (!row.fenced)
       failed.state = row.earlier;
     go_to(std::move(failed), row.fenced ? mirror_step::undoing : mirror_step::none);

@@ -12,6 +12,7 @@
 #include "cluster/mirror/takeover_fence.hpp"
 #include "cluster/mirror/takeover_source.hpp"
 #include "cluster/mirror/target_cluster.hpp"
+#include "cluster/mirror/transaction_import.hpp"
 
 namespace lance::cluster::mirror {
 
@@ -40,8 +41,9 @@ struct takeover_topic {
 class takeover_round {
  public:
   takeover_round(const std::string& link, source_cluster& source, target_cluster& target,
-                 const mirror_tables& tables)
-      : link_(link), source_(source), target_(target), tables_(tables), fences_(source) {}
+                 const mirror_tables& tables, transaction_import& imports)
+      : link_(link), source_(source), target_(target), tables_(tables), imports_(imports),
+        fences_(source) {}
 
   /// Seals the logs, and stores the forks. Makes no call to the source.
   void fail_over(std::vector<takeover_topic>& topics);
@@ -64,7 +66,6 @@ class takeover_round {
   void seal(const std::vector<takeover_topic*>& topics);
   [[nodiscard]] const call_result<std::vector<source_transaction>>& transactions();
   [[nodiscard]] const std::vector<log_id>* logs_of(const wire::mirror_topic& row) const;
-  [[nodiscard]] bool is_overdue(const wire::mirror_topic& row) const noexcept;
   void go_to(wire::mirror_topic row, wire::mirror_step step);
   void wait_or_fail(const wire::mirror_topic& row, const wire::mirror_error& error);
   void copy_all_shapes(std::vector<takeover_topic>& topics);
@@ -75,11 +76,12 @@ class takeover_round {
   source_cluster& source_;
   target_cluster& target_;
   const mirror_tables& tables_;
+  transaction_import& imports_;
   takeover_fences fences_;
   std::optional<call_result<std::vector<source_transaction>>> transactions_;
   call_result<> shapes_copied_;
   std::vector<wire::mirror_topic> changed_; ///< The round stores these rows at its end.
-  std::vector<wire::mirror_topic> drained_;
+  std::vector<const takeover_topic*> drained_;
   std::vector<wire::mirror_topic> owned_;
   std::vector<std::string> fenced_;
   std::uint64_t looked_ns_ = 0; ///< The source's ends were asked for after these times.

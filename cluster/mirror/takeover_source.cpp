@@ -3,16 +3,12 @@
 #include <algorithm>
 #include <set>
 
+#include "cluster/mirror/return_reading.hpp"
 #include "runtime/plant.hpp"
 
 namespace lance::cluster::mirror {
 
 namespace {
-
-tl::unexpected<wire::mirror_error> takeover_refusal(wire::mirror_cause cause,
-                                                    const std::string& detail) {
-  return tl::unexpected{wire::mirror_error{cause, wire::mirror_text(detail)}};
-}
 
 std::vector<source_partition> partitions_of(const source_topic& topic) {
   std::vector<source_partition> all;
@@ -41,10 +37,10 @@ call_result<> is_settled(const std::string& topic, const std::vector<std::int64_
                          const std::vector<std::int64_t>& stable) {
   for (std::size_t at = 0; at < ends.size(); ++at) {
     if (watermarks[at] != ends[at])
-      return takeover_refusal(wire::mirror_cause::timed_out,
-                              "partition " + std::to_string(at) + " of the source ends at " +
-                                  std::to_string(ends[at]) + ", but its high watermark is " +
-                                  std::to_string(watermarks[at]));
+      return failed_with(wire::mirror_cause::timed_out,
+                         "partition " + std::to_string(at) + " of the source ends at " +
+                             std::to_string(ends[at]) + ", but its high watermark is " +
+                             std::to_string(watermarks[at]));
     if (stable[at] < ends[at] && !runtime::planted(runtime::plant::mirror_local_abort))
       return tl::unexpected{open_in({}, topic)};
   }
@@ -72,16 +68,15 @@ call_result<const source_topic*> find_source_topic(const call_result<source_cata
     return tl::unexpected{catalog.error()};
   const auto topic = std::ranges::find(catalog->topics, row.name, &source_topic::name);
   if (topic == catalog->topics.end())
-    return takeover_refusal(mirror_cause::not_listed, "the source does not list the topic");
+    return failed_with(mirror_cause::not_listed, "the source does not list the topic");
   if (topic->error.is_set())
     return tl::unexpected{topic->error};
   if (!row.uuid.empty() && !topic->uuid.empty() && topic->uuid != row.uuid)
-    return takeover_refusal(mirror_cause::recreated,
-                            "the source's topic has the new id " + topic->uuid);
+    return failed_with(mirror_cause::recreated, "the source's topic has the new id " + topic->uuid);
   for (std::size_t at = 0; at < topic->partitions.size(); ++at)
     if (topic->partitions[at].broker < 0)
-      return takeover_refusal(mirror_cause::unreachable,
-                              "the source has no leader for partition " + std::to_string(at));
+      return failed_with(mirror_cause::unreachable,
+                         "the source has no leader for partition " + std::to_string(at));
   return &*topic;
 }
 
@@ -111,9 +106,9 @@ offsets_by_topic source_ends_of(source_cluster& source, source_topics topics) {
     else if (each->end >= 0)
       ends.emplace_back(each->end);
     else
-      ends.emplace_back(takeover_refusal(wire::mirror_cause::refused_by_source,
-                                         "the source does not tell the end of partition " +
-                                             std::to_string(epochs[ends.size()].at.partition)));
+      ends.emplace_back(failed_with(wire::mirror_cause::refused_by_source,
+                                    "the source does not tell the end of partition " +
+                                        std::to_string(epochs[ends.size()].at.partition)));
   }
   return by_topic(topics, ends);
 }
@@ -152,6 +147,10 @@ wire::mirror_error still_written_by(const source_sequences& before, const source
   for (const auto& [key, sequence] : after)
     if (const auto known = before.find(key); known == before.end() || known->second != sequence)
       producers.insert(key.first);
+  return still_written_by(producers);
+}
+
+wire::mirror_error still_written_by(const std::set<std::int64_t>& producers) {
   std::vector<std::string> names;
   names.reserve(producers.size());
   for (const auto producer : producers)
@@ -160,6 +159,12 @@ wire::mirror_error still_written_by(const source_sequences& before, const source
           "the topic is still written at the source, by " +
               (names.empty() ? "producers whose ids the source does not tell"
                              : "the producer ids " + name_list(names))};
+}
+
+call_result<std::vector<source_transaction>> open_transactions_of(source_cluster& source) {
+  return source.transactions([](std::vector<source_transaction>& listed) {
+    std::erase_if(listed, [](const source_transaction& each) { return each.state != "Ongoing"; });
+  });
 }
 
 wire::mirror_error open_in(const std::vector<source_transaction>& transactions,
@@ -191,6 +196,36 @@ imports_of(const std::vector<source_transaction>& transactions) {
 bool lacks_epochs(const source_topic& topic) noexcept {
   return std::ranges::all_of(topic.partitions,
                              [](const source_leader& each) { return each.epoch < 0; });
+}
+
+tl::unexpected<wire::mirror_error> waiting_for(const std::string& detail) {
+  return failed_with(wire::mirror_cause::timed_out, detail);
+}
+
+tl::unexpected<wire::mirror_error> lagging_copy(std::size_t partition, std::int64_t end,
+                                                std::int64_t source_end) {
+  return waiting_for("the copy of partition " + std::to_string(partition) + " ends at " +
+                     std::to_string(end) + ", and the source at " + std::to_string(source_end));
+}
+
+bool is_overdue(const wire::mirror_topic& row, std::int64_t now_ms) noexcept {
+  return now_ms - row.ordered_ms >= static_cast<std::int64_t>(row.order.timeout_ms);
+}
+
+bool is_fatal(wire::mirror_cause cause) noexcept {
+  using wire::mirror_cause;
+  return cause == mirror_cause::no_fence || cause == mirror_cause::not_authorized ||
+         cause == mirror_cause::login_refused || cause == mirror_cause::bad_credentials ||
+         cause == mirror_cause::address_refused || cause == mirror_cause::other_cluster ||
+         cause == mirror_cause::recreated || cause == mirror_cause::truncated ||
+         cause == mirror_cause::not_listed || cause == mirror_cause::old_format;
+}
+
+// The remedy of `old_format` is about batches, and not about the requests of an old Kafka.
+wire::mirror_error cutover_error(wire::mirror_error why) {
+  if (why.cause == wire::mirror_cause::old_format)
+    why.cause = wire::mirror_cause::refused_by_source;
+  return why;
 }
 
 } // namespace lance::cluster::mirror

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -41,6 +42,11 @@ using source_sequences = std::map<std::pair<std::int64_t, std::uint32_t>, std::i
 [[nodiscard]] wire::mirror_error still_written_by(const source_sequences& before,
                                                   const source_sequences& after);
 
+[[nodiscard]] wire::mirror_error still_written_by(const std::set<std::int64_t>& producers);
+
+/// Describes the transactional ids that have an open transaction.
+[[nodiscard]] call_result<std::vector<source_transaction>>
+open_transactions_of(source_cluster& source);
 /// Returns the error `open_transactions`, which names the open transactional ids of the topic.
 [[nodiscard]] wire::mirror_error open_in(const std::vector<source_transaction>& transactions,
                                          const std::string& topic);
@@ -51,5 +57,15 @@ imports_of(const std::vector<source_transaction>& transactions);
 /// The ends of such a topic are its high watermarks, and no response shows that all nodes have a
 /// fence.
 [[nodiscard]] bool lacks_epochs(const source_topic& topic) noexcept;
+
+/// Both return the error of a cut-over that times out in this state.
+[[nodiscard]] tl::unexpected<wire::mirror_error> waiting_for(const std::string& detail);
+[[nodiscard]] tl::unexpected<wire::mirror_error>
+lagging_copy(std::size_t partition, std::int64_t end, std::int64_t source_end);
+[[nodiscard]] bool is_overdue(const wire::mirror_topic& row, std::int64_t now_ms) noexcept;
+/// Waiting does not cure these causes, so a cut-over fails at once.
+[[nodiscard]] bool is_fatal(wire::mirror_cause cause) noexcept;
+/// Returns the error as the row of a failed cut-over has it.
+[[nodiscard]] wire::mirror_error cutover_error(wire::mirror_error why);
 
 } // namespace lance::cluster::mirror

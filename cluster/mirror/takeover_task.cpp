@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "cluster/mirror/takeover_preparation.hpp"
 #include "cluster/mirror/takeover_round.hpp"
 
 namespace lance::cluster::mirror {
@@ -14,21 +15,29 @@ namespace {
 constexpr std::uint64_t takeover_round_ns = 100 * ms_in_ns;
 /// The next round follows a change of rows after this time, in which the tables get the rows.
 constexpr std::uint64_t takeover_next_ns = 10 * ms_in_ns;
+constexpr std::uint64_t takeover_preparation_ns = 250 * ms_in_ns;
+constexpr std::uint64_t takeover_stuck_ns = 3 * s_in_ns;
 constexpr std::uint64_t takeover_watch_ns = 5 * s_in_ns;
 
 } // namespace
 
 struct takeover_task::state {
+  state(std::string name, source_cluster& from, target_cluster& to, takeover_part which)
+      : link(std::move(name)), source(from), target(to), part(which) {}
+
   std::string link;
   source_cluster& source;
   target_cluster& target;
   takeover_part part;
+  transaction_import imports{};
+  takeover_preparation preparation{link, source, target, imports};
   std::map<std::string, takeover_memory> memories{};
   std::map<std::string, std::uint64_t> excess{};
   std::set<std::string> fenced{}; ///< take_fenced() has not returned these topics yet.
   /// The rows of these topics changed while their fences were being created.
   std::set<std::string> doubtful{};
   std::uint64_t watch_ns = 0;
+  std::uint64_t advanced_ns = 0; ///< A running cut-over has last stored a row at this time.
 
   template <class Test>
   [[nodiscard]] std::vector<takeover_topic> rows_with(const mirror_tables& tables,
@@ -73,7 +82,7 @@ bool takeover_task::state::cut_over(const mirror_tables& tables,
     if (topic.memory->ordered_ms != topic.row.ordered_ms)
       *topic.memory = {.ordered_ms = topic.row.ordered_ms};
   }
-  takeover_round round{link, source, target, tables};
+  takeover_round round{link, source, target, tables, imports};
   round.cut_over(topics);
   std::erase_if(topics, [&](const takeover_topic& topic) {
     return std::ranges::find(round.fenced(), topic.row.name) == round.fenced().end();
@@ -196,7 +205,7 @@ void takeover_task::state::fence_own(std::vector<takeover_topic> topics) {
 
 takeover_task::takeover_task(std::string link, source_cluster& source, target_cluster& target,
                              takeover_part part)
-    : state_(std::make_unique<state>(state{std::move(link), source, target, part})) {}
+    : state_(std::make_unique<state>(std::move(link), source, target, part)) {}
 
 takeover_task::~takeover_task() = default;
 
@@ -217,16 +226,27 @@ std::uint64_t takeover_task::step() {
   if (the.part != takeover_part::with_source)
     if (auto topics = sealing(true); !topics.empty()) {
       the.confirm(topics);
-      takeover_round round{the.link, the.source, the.target, *tables};
+      takeover_round round{the.link, the.source, the.target, *tables, the.imports};
       round.fail_over(topics);
       return next_round(round.has_advanced());
     }
   if (the.part == takeover_part::failovers)
     return next_round(false);
-  if (auto topics = sealing(false); !topics.empty())
-    return next_round(the.cut_over(*tables, std::move(topics)));
+  if (auto topics = sealing(false); !topics.empty()) {
+    // Producers wait for these topics, so only a cut-over that is stuck shares the thread.
+    const bool has_advanced = the.cut_over(*tables, std::move(topics));
+    if (has_advanced || the.advanced_ns == 0)
+      the.advanced_ns = the.target.steady_ns();
+    else if (the.target.steady_ns() > the.advanced_ns + takeover_stuck_ns)
+      the.preparation.step(*tables);
+    return next_round(has_advanced);
+  }
+  the.advanced_ns = 0;
 
   the.memories.clear();
+  if (the.preparation.step(*tables))
+    return the.target.steady_ns() + takeover_preparation_ns;
+  the.imports = {};
   if (the.target.steady_ns() >= the.watch_ns) {
     the.lift_stray_fences(*tables);
     the.watch(*tables);

@@ -24,6 +24,7 @@ struct mirrored_topic {
   std::vector<log_id> logs{};      ///< The logs are in the order of the partitions.
   wire::topic_settings settings{}; ///< The last mirror_shape has set these settings.
   std::uint32_t replicas = 1;
+  std::vector<std::string> kept_groups{}; ///< The groups of `--keep-for`.
 };
 
 /// One node has applied these tables, which may be outdated and never change.
@@ -31,8 +32,14 @@ struct mirror_tables {
   mirrors table{};
   /// The map has each topic that exists and has a row.
   std::map<std::string, mirrored_topic, std::less<>> topics{};
-  bool has_bucket = false;   ///< This node has the section `[remote]`.
-  std::uint32_t formats = 0; ///< Format level of the cluster.
+  bool has_bucket = false;                 ///< This node has the section `[remote]`.
+  std::uint32_t formats = 0;               ///< Format level of the cluster.
+  std::map<topic_id, std::string> names{}; ///< The keys of `topics`, by the topics' ids.
+
+  [[nodiscard]] const wire::mirror_topic* row_of(topic_id id) const noexcept {
+    const auto found = names.find(id);
+    return found == names.end() ? nullptr : table.find_topic(found->second);
+  }
 };
 
 struct target_appended {
@@ -80,9 +87,17 @@ class target_cluster {
   [[nodiscard]] virtual call_result<wire::mirror_updated>
   update(const wire::mirror_update& changes) = 0;
   [[nodiscard]] virtual call_result<> report(const wire::mirror_report& report) = 0;
-  /// Returns what the leader of `__meta` knows of each partition of the topic.
-  [[nodiscard]] virtual call_result<std::vector<wire::mirror_progress>>
-  progress(const std::string& topic) = 0;
+  /// Returns what the leader of `__meta` knows of the topics and each of their partitions. The
+  /// topics ascend, and those without a row are left out.
+  [[nodiscard]] virtual call_result<std::vector<wire::mirror_topic_status>>
+  statuses(std::span<const std::string> topics) = 0;
+  [[nodiscard]] call_result<std::vector<wire::mirror_progress>> progress(const std::string& topic) {
+    return statuses({&topic, 1}).map([](const std::vector<wire::mirror_topic_status>& found) {
+      return found.empty() ? std::vector<wire::mirror_progress>{} : found.front().partitions;
+    });
+  }
+  /// Lists all topics of this cluster, also those that are not mirrored.
+  [[nodiscard]] virtual call_result<std::vector<std::string>> topic_names() = 0;
 
   /// Sends the requests without waiting for each other's responses.
   [[nodiscard]] virtual std::vector<result<wire::mirror_log_state>>
@@ -133,9 +148,11 @@ class target_cluster {
   [[nodiscard]] virtual call_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) = 0;
 
-  [[nodiscard]] virtual call_result<std::vector<wire::acl>> acls() = 0;
-  [[nodiscard]] virtual call_result<> change_acls(std::span<const wire::acl> added,
-                                                  std::span<const wire::acl> removed) = 0;
+  /// Returns the stored ACLs and rules.
+  [[nodiscard]] virtual call_result<std::vector<grant>> grants() = 0;
+  /// No client has a right during the change that it has neither before nor after it.
+  [[nodiscard]] virtual call_result<> change_grants(std::span<const grant> added,
+                                                    std::span<const grant> removed) = 0;
 };
 
 } // namespace lance::cluster::mirror

@@ -381,6 +381,16 @@ exit_code allow(context& shared, const rule_words& words) {
   return file.write_with(added);
 }
 
+exit_code withdraw(context& shared, const rule_words& words) {
+  if (!words.cluster)
+    return shared.wrong_usage("acl withdraw needs --cluster; in a file, edit the line of the rule");
+  wire::withdrawn_rights withdrawn{{words.identity, words.rights}};
+  for (const auto& word : words.topics)
+    for (auto& name : cluster::split_patterns(word))
+      withdrawn.rule.topics.push_back(std::move(name));
+  return change_kept(shared, withdrawn);
+}
+
 std::string in_words(const cluster::access_rule& rule) {
   std::string topics;
   for (const auto& each : rule.topics)
@@ -622,6 +632,12 @@ void add_acl(CLI::App& app, context& shared) {
   rights(more);
   more->add_option("topics", words->topics,
                    "names of topics or consumer groups; * matches any characters")
+      ->required();
+  auto* less = add_deed(*acl, shared, words, "withdraw",
+                        "take rights out of a user's rules in the cluster", withdraw);
+  identity(less);
+  rights(less);
+  less->add_option("topics", words->topics, "names or patterns, exactly as the rules have them")
       ->required();
   add_deed(*acl, shared, words, "list", "list the rules, and the ACLs of the cluster", list_rules,
            without_file::ask_cluster);

@@ -14,6 +14,7 @@
 #include "client/records/text.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/shell_word.hpp"
+#include "wire/group_commands.hpp"
 
 namespace lance::client::cli {
 
@@ -150,7 +151,8 @@ exit_code delete_link(context& shared, const link_options& options) {
           exit_code::failed,
           "topic " + printable_in_line(each.row.name) + " is " + show_mirror_state(each.row) +
               ": take the link's topics over first, with lnc mirror cutover " + options.name +
-              " '*' or lnc mirror failover " + options.name + " '*'"});
+              " '*' or lnc mirror failover " + options.name +
+              " '*'. To give a copy up instead, exclude it from --topics and delete it"});
   warn_of_loss(shared, "the way back to the source of link '" + options.name +
                            "', and the list of missing records. Its topics stay, and its groups "
                            "no longer wait for the source");
@@ -214,7 +216,7 @@ void add_link_settings(CLI::App& command, link_options& options, bool creates) {
       ->required(creates)
       ->check(is_mirror_list(1));
   text("--credentials", "NAME",
-       "log in with the file NAME.toml in each node's mirror.credentials_dir",
+       "log in with the file NAME.toml or NAME.properties in each node's mirror.credentials_dir",
        [](link& to, const std::string& value) { to.credentials = value; })
       ->check(is_mirror_name(true));
   text("--groups", "PATTERN,...", "consumer groups whose offsets are copied",
@@ -227,7 +229,8 @@ void add_link_settings(CLI::App& command, link_options& options, bool creates) {
       flag("--acls", &link::acls, true, "copy ACLs of topics, groups and transactional ids");
   auto* users = flag("--users", &link::users, true, "copy users, tokens and quotas from a LANCE");
   if (creates) {
-    text("--since", "TIME", "leave out older records: 2025-01-31T12:00:00Z, or -24h",
+    text("--since", "TIME",
+         "leave out older records, except in compacted topics: 2025-01-31T12:00:00Z, or -24h",
          [](link& to, const std::string& value) { to.since_ms = *parse_mirror_since(value); })
         ->check(mirror_check(
             [](const std::string& value) { return parse_mirror_since(value).has_value(); },
@@ -296,9 +299,16 @@ void add_mirror_status(CLI::App& mirror, context& shared) {
   command->add_flag("--wait", options->wait,
                     "wait until all is here that the source has now: records, settings, ACLs and "
                     "offsets of groups");
-  const auto* timeout = add_mirror_timeout(*command, *options, "10m", "how long --wait waits");
+  command->add_flag(
+      "--check", options->check,
+      "wait as --wait does, and exit with 1 if records, offsets or rights differ from "
+      "the source's");
+  const auto* timeout =
+      add_mirror_timeout(*command, *options, "10m", "how long --wait waits; --check waits for 1m");
   on_mirror_command(*command, shared, [&shared, options, timeout] {
-    if (!options->wait && timeout->count() > 0)
+    if (options->check && !options->wait && timeout->count() == 0)
+      options->order.timeout_ms = 60'000;
+    if (!options->wait && !options->check && timeout->count() > 0)
       shared.timeout = timeout->results().front();
     return show_mirror_status(shared, *options);
   });
@@ -321,7 +331,8 @@ void add_cutover_options(CLI::App& command, wire::mirror_order& order) {
       ->check(CLI::IsMember({"acl", "none"}))
       ->default_str("acl");
   command.add_flag("--force", order.force,
-                   "go on although producers still write to the source; the fence fails them");
+                   "do not watch the source for producers that still write there, which the fence "
+                   "then fails; continue without transactional ids that cannot be copied");
 }
 
 void add_mirror_operations(CLI::App& mirror, context& shared) {
@@ -360,6 +371,20 @@ void add_mirror_operations(CLI::App& mirror, context& shared) {
   add_mirror_timeout(*command, *options, "10m", "how long to wait for the new topic");
 }
 
+void add_mirror_rollback(CLI::App& mirror, context& shared) {
+  auto* command = mirror.add_subcommand(
+      "rollback",
+      "commit the offsets of stopped consumer groups at the source, to restart them there");
+  const auto options = std::make_shared<mirror_options>();
+  add_link_name(*command, options->link);
+  command->add_option("groups", options->groups, "names of consumer groups")
+      ->required()
+      ->check(mirror_check([](const std::string& text) { return wire::valid_group_name(text); },
+                           "a name of a consumer group"));
+  on_mirror_command(*command, shared,
+                    [&shared, options] { return roll_back_groups(shared, *options); });
+}
+
 void add_mirror_missing(CLI::App& mirror, context& shared) {
   auto* command = mirror.add_subcommand(
       "missing", "print the source's committed records that an own topic lacks");
@@ -389,7 +414,9 @@ void add_mirror(CLI::App& app, context& shared) {
   add_link_commands(*mirror, shared);
   add_mirror_status(*mirror, shared);
   add_mirror_operations(*mirror, shared);
+  add_mirror_rollback(*mirror, shared);
   add_mirror_missing(*mirror, shared);
+  add_mirror_translate(*mirror, shared);
 }
 
 } // namespace lance::client::cli

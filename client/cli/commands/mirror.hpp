@@ -13,6 +13,10 @@
 #include "client/cli/output/context.hpp"
 #include "client/schemas/registry.hpp"
 
+namespace CLI {
+class App;
+} // namespace CLI
+
 namespace lance::client::cli {
 
 struct mirror_options {
@@ -24,6 +28,8 @@ struct mirror_options {
   bool undo = false;
   bool partitions = false;
   bool wait = false;
+  bool check = false;
+  std::vector<std::string> groups;
 };
 
 struct missing_options {
@@ -61,6 +67,11 @@ void complain_of_mirror(const context& shared, const wire::mirror_topic_status& 
 /// Runs one of the verbs from `forward` on, and waits for its end.
 [[nodiscard]] exit_code operate_mirror(context& shared, wire::mirror_verb verb,
                                        const mirror_options& options);
+
+[[nodiscard]] exit_code roll_back_groups(context& shared, const mirror_options& options);
+
+// The next function is in mirror_translate.cpp.
+void add_mirror_translate(CLI::App& mirror, context& shared);
 
 // The next function is in mirror_missing.cpp.
 

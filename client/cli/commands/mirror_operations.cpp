@@ -7,6 +7,8 @@
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/mirror_text.hpp"
 #include "client/cli/servers/mirror_wait.hpp"
+#include "runtime/shell_word.hpp"
+#include "runtime/uuid.hpp"
 
 namespace lance::client::cli {
 
@@ -43,7 +45,9 @@ class mirror_operation {
         if (!each.blocks)
           shared_.notice(mirror_note_line(each, options_.link));
     }
-    if (!confirm(*selected))
+    if (verb_ == mirror_verb::cutover || verb_ == mirror_verb::failover)
+      name_differences(*selected);
+    if ((verb_ == mirror_verb::forward && !can_forward()) || !confirm(*selected))
       return exit_code::failed;
     const auto changed = change_mirror(server_, {.verb = verb_,
                                                  .link = {.name = options_.link},
@@ -53,6 +57,38 @@ class mirror_operation {
   }
 
  private:
+  // A source that does not respond is no reason to refuse, and neither is an older server.
+  bool can_forward() {
+    auto servers = shared_.connection();
+    servers.until = deadline::after(std::chrono::seconds{5});
+    admin brief{servers};
+    const auto plan = survey_mirror(brief, {.question = wire::mirror_question::forward_plan,
+                                            .link = {.name = options_.link},
+                                            .names = options_.topics});
+    if (!plan || plan->notes.empty())
+      return true;
+    for (const auto& each : plan->notes)
+      shared_.complain(mirror_note_line(each, options_.link));
+    shared_.complain("no topic was changed; '!TOPIC' leaves one out");
+    return false;
+  }
+
+  void name_differences(const wire::mirror_list& selected) const {
+    for (const auto& status : selected.links) {
+      for (const auto& each : status.groups)
+        if (each.state != wire::mirror_group_state::waiting)
+          shared_.notice(printable_in_line("group " + each.name + ": " + each.detail));
+      for (const auto& each : status.facts.notes)
+        if (each.blocks)
+          shared_.notice(mirror_note_line(each, options_.link));
+      if (lance::uuid_of(status.link.source_cluster))
+        shared_.notice(
+            "LWP's byte offsets are not the same here. This converts one that an "
+            "application has stored: " +
+            runtime::lnc_command("mirror translate", {options_.link, "TOPIC", "OFFSET"}));
+    }
+  }
+
   outcome<wire::mirror_survey> plan_return(const wire::mirror_list& selected) {
     wire::mirror_survey plan;
     for (const auto& each : selected.topics) {
@@ -169,7 +205,8 @@ class mirror_operation {
       shared_.notice("when the source answers again, lnc mirror missing prints the records that "
                      "a topic lacks");
     if (end == exit_code::done && verb_ == mirror_verb::give_back)
-      shared_.notice("restart the applications with the address of the source");
+      shared_.notice("restart the applications with the address of the source. A consumer group "
+                     "that still runs here needs lnc mirror rollback after its stop");
     return end;
   }
 
@@ -186,6 +223,32 @@ exit_code show_mirror_survey(context& shared, const wire::mirror_survey& survey,
   shared.io.out.put(shared.json ? printable_json(wire::encode(survey)) + "\n"
                                 : mirror_survey_text(survey, link));
   return end_mirror_dry_run(shared, survey);
+}
+
+exit_code roll_back_groups(context& shared, const mirror_options& options) {
+  admin server{shared.connection()};
+  if (const auto upgraded = require_migration_level(server, "a rollback"); !upgraded)
+    return shared.give_up(upgraded.error());
+  wire::mirror_survey all;
+  for (const auto& group : options.groups) { // Each request has its own time limit.
+    auto done = survey_mirror(server, {.question = wire::mirror_question::rollback,
+                                       .link = {.name = options.link},
+                                       .names = {group}});
+    if (!done)
+      return shared.give_up(done.error());
+    all.source_cluster = done->source_cluster;
+    all.groups += done->groups;
+    for (auto& each : done->notes) {
+      if (each.blocks)
+        shared.complain("not rolled back: " + mirror_note_line(each, options.link));
+      else if (!shared.json)
+        shared.io.out.put(mirror_note_line(each, options.link) + "\n");
+      all.notes.push_back(std::move(each));
+    }
+  }
+  if (shared.json)
+    shared.io.out.put(printable_json(wire::encode(all)) + "\n");
+  return all.groups == options.groups.size() ? exit_code::done : exit_code::failed;
 }
 
 exit_code operate_mirror(context& shared, wire::mirror_verb verb, const mirror_options& options) {

@@ -51,7 +51,7 @@ exit_code await_mirrors(context& shared, admin& server, const mirror_options& op
     static_cast<void>(survey_mirror(
         server, {.question = wire::mirror_question::refresh, .link = {.name = each.link.name}}));
 
-  mirror_catch_up catch_up{first->now_ms, options.topics};
+  mirror_catch_up catch_up{first->now_ms, options.topics, options.check};
   const auto is_stopped = [&](const wire::mirror_topic_status& topic) {
     return catch_up.selects(topic.row) && needs_operator(topic.row);
   };
@@ -137,16 +137,31 @@ void complain_of_mirror(const context& shared, const wire::mirror_topic_status& 
 
 exit_code show_mirror_status(context& shared, const mirror_options& options) {
   admin server{shared.connection()};
-  const auto end = options.wait ? await_mirrors(shared, server, options) : exit_code::done;
+  if (const auto upgraded =
+          options.check ? require_migration_level(server, "--check") : outcome<>{};
+      !upgraded)
+    return shared.give_up(upgraded.error());
+  const auto end =
+      options.wait || options.check ? await_mirrors(shared, server, options) : exit_code::done;
   if (end == exit_code::not_found || end == exit_code::refused)
     return end;
-  const auto list = find_link(server, {options.link, options.topics, options.partitions});
+  const auto list = find_link(server, {.link = options.link,
+                                       .topics = options.topics,
+                                       .partitions = options.partitions,
+                                       .groups = true});
   if (!list) // A wait that has failed has named its cause.
     return end == exit_code::done ? shared.give_up(list.error()) : end;
   if (list->links.empty() && list->topics.empty())
     shared.notice("there are no mirrors: see 'lnc mirror create -h'");
   shared.io.out.put(shared.json ? mirror_list_json(*list) : mirror_status_text(*list));
-  return end;
+  if (!options.check)
+    return end;
+  auto broken = broken_promises(*list, options.topics);
+  if (list->links.empty() || list->topics.empty())
+    broken.emplace_back("no link copies a topic");
+  for (const auto& each : broken)
+    shared.complain(printable_in_line("check failed: " + each));
+  return broken.empty() ? end : exit_code::failed;
 }
 
 } // namespace lance::client::cli

@@ -104,6 +104,8 @@ std::string mirror_remarks(const wire::mirror_topic_status& topic) {
     explain("", topic.error);
   if (has_failed)
     explain("the last operation failed with ", row.error);
+  if (row.state == wire::mirror_state::stopped && row.forwards())
+    say("producers here still write to the source");
   for (const auto& gap : row.gaps)
     say("the source deleted offsets " + std::to_string(gap.from) + " to " +
         std::to_string(gap.to - 1) + " of partition " + std::to_string(gap.partition) +
@@ -121,8 +123,39 @@ std::string mirror_remarks(const wire::mirror_topic_status& topic) {
   return text;
 }
 
+std::string age_since(std::int64_t then_ms, std::int64_t now_ms) {
+  return then_ms <= 0 ? "-"
+                      : mirror_age(static_cast<std::uint64_t>(std::max(now_ms, then_ms) - then_ms));
+}
+
+std::string last_direct_write(const wire::mirror_topic_status& topic, std::int64_t now_ms) {
+  if (topic.direct_write_ms > 0)
+    return age_since(topic.direct_write_ms, now_ms) + " ago";
+  return topic.observed_ms > 0 && topic.row.is_fetched()
+             ? "none in " + age_since(topic.observed_ms, now_ms)
+             : "-";
+}
+
+std::string mirror_group_lines(const wire::mirror_link_status& status, std::int64_t now_ms) {
+  mirror_cells groups{{"GROUP", "STATE", "AGE"}};
+  std::string remarks;
+  for (const auto& each : status.groups) {
+    groups.push_back(
+        {each.name, std::string{wire::to_text(each.state)},
+         age_since(each.state == wire::mirror_group_state::own ? 0 : each.copied_ms, now_ms)});
+    if (!each.detail.empty())
+      remarks += printable_in_line("group " + each.name + ": " + each.detail) + "\n";
+  }
+  if (status.more_groups > 0)
+    remarks += show_count(status.more_groups, "more group") + " are not listed\n";
+  if (status.groups.empty())
+    return {};
+  return "\n" + mirror_table(std::move(groups)) + (remarks.empty() ? "" : "\n" + remarks);
+}
+
 std::string mirror_topic_lines(const mirror_rows& rows, std::int64_t now_ms) {
-  mirror_cells topics{{"TOPIC", "STATE", "PARTITIONS", "LAG", "AGE", "COMPLETE UP TO"}};
+  mirror_cells topics{
+      {"TOPIC", "STATE", "PARTITIONS", "LAG", "AGE", "COMPLETE UP TO", "DIRECT WRITE"}};
   mirror_cells partitions{{"PARTITION", "END", "SOURCE END", "COMPLETE UP TO", "TROUBLE"}};
   std::string remarks;
   for (const auto* each : rows) {
@@ -130,7 +163,8 @@ std::string mirror_topic_lines(const mirror_rows& rows, std::int64_t now_ms) {
     const auto age = mirror_age_ms(*each, now_ms);
     topics.push_back({row.name, show_mirror_state(row), std::to_string(each->partition_count),
                       each->lag && !row.is_forked() ? std::to_string(*each->lag) : "-",
-                      mirror_age(age), show_mirror_time(age ? each->complete_ms : 0)});
+                      mirror_age(age), show_mirror_time(age ? each->complete_ms : 0),
+                      last_direct_write(*each, now_ms)});
     remarks += mirror_remarks(*each);
     if (row.is_forked())
       continue;
@@ -197,12 +231,15 @@ std::string mirror_status_text(const wire::mirror_list& list) {
     heads[each.row.link] =
         "link         " + (each.row.link.empty() ? "(deleted)" : printable_in_line(each.row.link)) +
         "\n";
-  for (const auto& each : list.links)
+  std::map<std::string, std::string> groups;
+  for (const auto& each : list.links) {
     heads[each.link.name] = mirror_link_lines(each);
+    groups[each.link.name] = mirror_group_lines(each, list.now_ms);
+  }
   std::string text;
   for (const auto& [link, head] : heads)
     text += (text.empty() ? "" : "\n") + head +
-            mirror_topic_lines(mirror_rows_of(list, link), list.now_ms);
+            mirror_topic_lines(mirror_rows_of(list, link), list.now_ms) + groups[link];
   if (const auto forks = mirror_fork_text(list); !forks.empty())
     text += "\n" + forks;
   return text;

@@ -149,6 +149,7 @@ class connection_bench final : public connection_host, public protocol_host {
     ++quota_over;
     return quota_holds;
   }
+  bool pause_unread_batch(connection&, std::uint64_t) override { return true; }
   bool hold_unread_batch(connection& which, std::uint64_t wait_ns, bool) override {
     if (quota_holds)
       which.park();

@@ -1,0 +1,21 @@
+// A source that is a LANCE also answers LWP, which shows what Kafka's protocol cannot. The calls
+// block.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "actors/mirror/kafka_source.hpp"
+
+namespace lance::actors::mirror {
+
+/// Logs in with the link's credentials. Errors: refused_by_source, if the addresses answer only
+/// Kafka's protocol.
+[[nodiscard]] cluster::mirror::call_result<std::unique_ptr<client::admin>>
+connect_to_lance(const wire::mirror_link& link, const source_means& means);
+
+/// Returns the ACLs and rules of a LANCE. `with_files` adds the rules of its `auth.acl`.
+[[nodiscard]] client::outcome<std::vector<cluster::mirror::grant>>
+read_grants(client::admin& server, bool with_files);
+
+} // namespace lance::actors::mirror

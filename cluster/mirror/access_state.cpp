@@ -1,0 +1,71 @@
+#include "cluster/mirror/access_state.hpp"
+
+#include <algorithm>
+
+namespace lance::cluster::mirror {
+
+namespace {
+
+wire::mirror_mark access_ended() {
+  return {wire::mirror_mark_kind::access_state, "ended"};
+}
+
+// The operator expects another topic. The mark lasts until the next fork.
+wire::mirror_mark access_resumed() {
+  return {wire::mirror_mark_kind::access_state, "resumed"};
+}
+
+bool widens(const wire::mirror_link& before, const wire::mirror_link& after) {
+  const auto has_other = [](const auto& patterns, const auto& known, bool excludes) {
+    return std::ranges::any_of(patterns, [&](const std::string& each) {
+      return each.starts_with('!') == excludes && std::ranges::find(known, each) == known.end();
+    });
+  };
+  return has_other(after.topics, before.topics, false) ||
+         has_other(before.topics, after.topics, true);
+}
+
+} // namespace
+
+bool access_follows(const mirrors& table, std::string_view link) {
+  return !table.stage_of(link).is_finished() && !table.has_mark(link, access_ended());
+}
+
+bool access_would_follow(const mirrors& table, std::string_view link) {
+  return access_follows(table, link) || table.has_mark(link, access_resumed());
+}
+
+void plan_access_state(const mirrors& table, const wire::mirror_link& link,
+                       std::vector<mirror_entry>& entries) {
+  if (entries.empty())
+    return;
+  const auto stage = table.stage_of(link.name);
+  bool resumes = false;
+  bool forks = false;
+  for (const auto& entry : entries) {
+    if (const auto* changed = std::get_if<mirror_link_kept>(&entry))
+      resumes = resumes || (changed->row.acls && !link.acls) ||
+                (changed->row.users && !link.users) ||
+                (widens(link, changed->row) && !stage.has_failed_over);
+    const auto* kept = std::get_if<mirror_topic_kept>(&entry);
+    const auto known = kept != nullptr ? table.topics().find(kept->row.name) : table.topics().end();
+    if (known == table.topics().end())
+      continue;
+    const auto& before = *known->second;
+    forks = forks || (!before.is_forked() && kept->row.is_forked());
+    resumes = resumes || (before.is_forked() && !kept->row.is_forked() && !stage.has_failed_over);
+  }
+  const bool was_resumed = table.has_mark(link.name, access_resumed());
+  mirror_marks_changed change{link.name};
+  if (resumes && !access_follows(table, link.name))
+    change = {link.name, {access_resumed()}, {access_ended()}};
+  else if (forks && was_resumed)
+    change.unmarked.push_back(access_resumed());
+  else if (stage.is_finished() && !was_resumed && !table.has_mark(link.name, access_ended()))
+    change.marked.push_back(access_ended());
+  else
+    return;
+  entries.insert(entries.begin(), std::move(change));
+}
+
+} // namespace lance::cluster::mirror

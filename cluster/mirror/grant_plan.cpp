@@ -1,0 +1,165 @@
+#include "cluster/mirror/grant_plan.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <utility>
+
+#include "runtime/check.hpp"
+
+namespace lance::cluster::mirror {
+
+namespace {
+
+constexpr std::size_t grant_notes_max = 100;
+
+class grant_planner {
+ public:
+  explicit grant_planner(const grant_state& state) : state_(state) {
+    // An application that has moved may have created topics here, under the rights that it brought.
+    if (!state.forked.empty() || state.has_ended)
+      std::ranges::merge(state.forked, state.others, std::back_inserter(frozen_));
+    for (const auto& each : state.present) {
+      if (!is_denial(each) && !topics_under(each, state.forked).empty())
+        moved_.insert(grantee_of(each));
+      if (makes_administrator(each))
+        administrators_.insert(grantee_of(each));
+    }
+    for (const auto& each : state.at_source)
+      if (has_pattern(each) || std::holds_alternative<rule_grant>(each))
+        wider_.emplace(grantee_of(each), &each);
+  }
+
+  grant_plan run() {
+    for (const auto& each : state_.at_source)
+      follow(each);
+    for (const auto& each : state_.present)
+      if (!state_.at_source.contains(each))
+        review(each);
+    for (const auto& each : wanted_) {
+      const bool is_present = state_.present.contains(each);
+      if (!is_present)
+        plan_.added.push_back(each);
+      // An earlier link may have left the grant. One that also serves other topics is not adopted.
+      if (!state_.marked.contains(each) &&
+          (!is_present || topics_under(each, state_.others).empty()))
+        plan_.marked.push_back(each);
+    }
+    for (const auto& each : state_.marked) {
+      if (wanted_.contains(each))
+        continue;
+      plan_.unmarked.push_back(each);
+      if (state_.present.contains(each))
+        plan_.removed.push_back(each);
+    }
+    LANCE_CHECK(std::ranges::none_of(plan_.added, makes_administrator));
+    shorten_notes();
+    return std::move(plan_);
+  }
+
+ private:
+  // Rights on groups and transactional ids belong to an application, which has moved if it has
+  // rights on a forked topic.
+  [[nodiscard]] bool is_frozen(const grant& one) const {
+    if (is_on_topics(one))
+      return !topics_under(one, frozen_).empty() ||
+             (state_.has_ended &&
+              (has_pattern(one) || topics_under(one, state_.following).empty()));
+    const auto grantee = grantee_of(one);
+    const bool is_shared = grantee == "User:*" || grantee.starts_with("Group:");
+    return state_.has_ended || moved_.contains(grantee) || moved_.contains("User:*") ||
+           (is_shared && !moved_.empty());
+  }
+
+  // Returns true if a prefix, a wildcard or a rule of the source says what this literal ACL says.
+  [[nodiscard]] bool source_implies(const grant& one) const {
+    const auto* entry = std::get_if<wire::acl>(&one);
+    if (entry == nullptr || !is_on_topics(one) || has_pattern(one))
+      return false;
+    const auto same = wider_.equal_range(entry->principal);
+    return std::any_of(same.first, same.second, [&](const auto& each) {
+      return !topics_under(*each.second, {&entry->name, 1}).empty() &&
+             std::ranges::count(narrowed_to(*each.second, entry->name), *entry) > 0;
+    });
+  }
+
+  void follow(const grant& one) {
+    const bool admits_application = !is_on_topics(one) && !is_denial(one) && !state_.has_ended;
+    if (state_.present.contains(one) || admits_application || !is_frozen(one)) {
+      wanted_.insert(one);
+      return;
+    }
+    for (const auto topic : topics_under(one, state_.following))
+      for (auto& entry : narrowed_to(one, topic))
+        wanted_.insert(std::move(entry));
+    if (is_denial(one))
+      note("the source has a DENY that does not hold for what has moved here. To repeat it", one,
+           true);
+  }
+
+  void review(const grant& one) {
+    if (wanted_.contains(one))
+      return;
+    if (!state_.marked.contains(one))
+      return report_difference(one);
+    if (!is_frozen(one))
+      return;
+    if (topics_under(one, state_.following).empty())
+      return keep(one);
+    for (const auto topic : topics_under(one, frozen_))
+      for (auto& entry : narrowed_to(one, topic))
+        if (!state_.present.contains(entry))
+          keep(std::move(entry));
+  }
+
+  void keep(const grant& one) {
+    if (wanted_.insert(one).second && !is_denial(one) && !source_implies(one))
+      note("the source has revoked a right that still holds here. To repeat that", one, false);
+  }
+
+  // Kafka has no rules, so those here stand for what it does not show, such as its super users.
+  void report_difference(const grant& one) {
+    const auto topics = topics_under(one, state_.following);
+    if (topics.empty() || source_implies(one) || administrators_.contains(grantee_of(one)) ||
+        (std::holds_alternative<rule_grant>(one) && !state_.compares_rules))
+      return;
+    note(std::string{is_denial(one) ? "a DENY" : "a right"} + " on " + std::string{topics.front()} +
+             " holds only here. Add it at the source, or remove it",
+         one, false);
+    plan_.notes.back().blocks = true;
+  }
+
+  // A command that was cut or changed would mean something else.
+  void note(const std::string& sentence, const grant& one, bool adds) {
+    auto text = sentence + ": " + grant_command(one, adds);
+    if (wire::mirror_text(text) != text)
+      text = sentence + ", look at the ACLs of " + wire::mirror_text(grantee_of(one), 255);
+    plan_.notes.push_back({"acls", {.detail = std::move(text)}});
+  }
+
+  void shorten_notes() {
+    auto& notes = plan_.notes;
+    std::ranges::stable_partition(notes, &wire::mirror_note::blocks);
+    if (notes.size() <= grant_notes_max)
+      return;
+    const auto more = std::to_string(notes.size() - grant_notes_max);
+    notes.resize(grant_notes_max);
+    notes.push_back({"acls", {.detail = more + " more differences are shown after these"}});
+  }
+
+  const grant_state& state_;
+  std::vector<std::string> frozen_;
+  std::set<std::string> moved_; ///< Principals with a right on a forked topic.
+  std::set<std::string> administrators_;
+  std::multimap<std::string, const grant*> wider_; ///< The source's patterns, by principal.
+  std::set<grant> wanted_;
+  grant_plan plan_;
+};
+
+} // namespace
+
+grant_plan plan_grants(const grant_state& state) {
+  return grant_planner{state}.run();
+}
+
+} // namespace lance::cluster::mirror
