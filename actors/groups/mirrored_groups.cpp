@@ -81,16 +81,33 @@ mirrored_offsets_of(const wire::mirror_group_change& change, const topic_directo
   return offsets;
 }
 
-// A request for all offsets comes from a tool, which does not start to read at them.
-bool asks_for_uncopied_offset(const control_request& request, const cluster::group_table& groups,
-                              const mirror_view* view) {
-  if (request.code != wire::command::get_group_positions || view == nullptr)
-    return false;
-  const auto asked = wire::decode_get_group_positions(request.payload);
-  return asked && std::ranges::any_of(asked->partitions, [&](const auto& at) {
+// Returns the partitions whose offsets a consumer is about to get. A member of LWP gets them with
+// its assignment. A request for all offsets comes from a tool, which does not start to read at
+// them.
+std::vector<wire::group_partition> resumed_partitions(const control_request& request,
+                                                      const mirror_view& view) {
+  std::vector<wire::group_partition> partitions;
+  if (request.code == wire::command::get_group_positions) {
+    if (auto asked = wire::decode_get_group_positions(request.payload))
+      partitions = std::move(asked->partitions);
+  } else if (request.code == wire::command::join_group) {
+    const auto& topics = view.tables()->topics;
+    if (const auto asked = wire::decode_join_group(request.payload))
+      for (const auto& name : asked->topics)
+        if (const auto topic = topics.find(name); topic != topics.end())
+          for (std::uint32_t at = 0; at < topic->second.logs.size(); ++at)
+            partitions.push_back({topic->second.id, at});
+  }
+  return partitions;
+}
+
+bool needs_uncopied_offset(const control_request& request, std::string_view group,
+                           const cluster::group_table& groups, const mirror_view* view) {
+  return view != nullptr &&
+         std::ranges::any_of(resumed_partitions(request, *view), [&](const auto& at) {
            const auto* row = view->row_of(at.topic);
            return row != nullptr &&
-                  cluster::awaits_copied_offset(groups, view->table(), *row, asked->group, at);
+                  cluster::awaits_copied_offset(groups, view->table(), *row, group, at);
          });
 }
 
@@ -127,8 +144,9 @@ bool group_log::hold_for_mirror(const control_request& request, std::string_view
   const auto* state = table_.find(group);
   if (topics_.mirrors() == nullptr && (state == nullptr || !state->origin.is_copy()))
     return false;
-  if (asks_for_uncopied_offset(request, table_, topics_.mirrors().get())) {
-    host_.refuse(request.from, errc::log_opening,
+  if (needs_uncopied_offset(request, group, table_, topics_.mirrors().get())) {
+    host_.refuse(request.from,
+                 request.code == command::join_group ? errc::rebalancing : errc::log_opening,
                  "a mirror has yet to copy an offset of the consumer group; try again, and see lnc "
                  "mirror status");
     return true;

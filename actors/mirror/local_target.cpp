@@ -413,11 +413,21 @@ local_target::group_offsets_in(std::span<const std::string> topics) {
   const auto groups = client::groups{options_}.list();
   if (!groups)
     return target_failure(groups.error());
+  std::vector<std::string> names;
+  names.reserve(groups->size());
+  for (const auto& each : *groups)
+    names.push_back(each.name);
+  return offsets_of_groups(names, topics);
+}
+
+cluster::mirror::call_result<std::vector<wire::mirror_offset>>
+local_target::offsets_of_groups(std::span<const std::string> groups,
+                                std::span<const std::string> topics) {
   std::vector<std::pair<std::string, wire::group_partition_info>> found;
   std::optional<client::failure> failed;
   call_all(
-      wire::command::describe_group, groups->size(),
-      [&](std::size_t at) { return wire::encode_group_name((*groups)[at].name); },
+      wire::command::describe_group, groups.size(),
+      [&](std::size_t at) { return wire::encode_group_name(groups[at]); },
       [&](std::size_t at, const client::outcome<byte_view>& answer) {
         if (!answer) {
           if (answer.error().code != errc::unknown_member) // The group was not just deleted.
@@ -426,7 +436,7 @@ local_target::group_offsets_in(std::span<const std::string> topics) {
           for (auto& each : group->partitions)
             if (std::ranges::binary_search(topics, each.topic) &&
                 (each.committed_record || each.committed))
-              found.emplace_back((*groups)[at].name, std::move(each));
+              found.emplace_back(groups[at], std::move(each));
         } else {
           failed = client::refuse(errc::bad_frame, "the reply cannot be decoded").value();
         }
@@ -475,15 +485,16 @@ cluster::mirror::call_result<std::vector<cluster::mirror::grant>> local_target::
   return *std::move(stored);
 }
 
-// Each DENY is added first and removed last. A right is added before the one that it replaces is
-// removed, so that its clients are never refused.
+// Each DENY is added before new rights, and removed last. A right is added before the one that it
+// replaces is removed, so that its clients are never refused.
 cluster::mirror::call_result<>
 local_target::change_grants(std::span<const cluster::mirror::grant> added,
                             std::span<const cluster::mirror::grant> removed) {
   std::vector<wire::access_change> changes;
-  const auto plan_acls = [&](bool adds, wire::acl_permission permission) {
+  const auto plan_acls = [&](std::span<const cluster::mirror::grant> grants, bool adds,
+                             wire::acl_permission permission) {
     std::vector<wire::acl> some;
-    for (const auto& each : adds ? added : removed)
+    for (const auto& each : grants)
       if (const auto* entry = std::get_if<wire::acl>(&each);
           entry != nullptr && entry->permission == permission)
         some.push_back(*entry);
@@ -491,25 +502,31 @@ local_target::change_grants(std::span<const cluster::mirror::grant> added,
       changes.push_back(adds ? wire::access_change{wire::added_acls{{batch.begin(), batch.end()}}}
                              : wire::removed_acls{{batch.begin(), batch.end()}});
   };
-  plan_acls(true, wire::acl_permission::deny);
-  plan_acls(true, wire::acl_permission::allow);
-  for (auto& rule : cluster::mirror::rules_in(added))
+  const auto plan_revocations = [&](std::span<const cluster::mirror::grant> grants) {
+    for (auto& rule : rules_in(grants))
+      changes.emplace_back(wire::withdrawn_rights{std::move(rule)});
+    plan_acls(grants, false, wire::acl_permission::allow);
+  };
+  std::set<std::string> grantees;
+  for (const auto& each : added)
+    grantees.insert(grantee_of(each));
+  std::vector<cluster::mirror::grant> revoked;
+  std::vector<cluster::mirror::grant> replaced;
+  for (const auto& each : removed)
+    (grantees.contains(grantee_of(each)) || grantee_of(each) == "User:*" ? replaced : revoked)
+        .push_back(each);
+  plan_revocations(revoked); // A full table must not delay these.
+  plan_acls(added, true, wire::acl_permission::deny);
+  plan_acls(added, true, wire::acl_permission::allow);
+  for (auto& rule : rules_in(added))
     changes.emplace_back(std::move(rule));
-  for (auto& rule : cluster::mirror::rules_in(removed))
-    changes.emplace_back(wire::withdrawn_rights{std::move(rule)});
-  plan_acls(false, wire::acl_permission::allow);
-  plan_acls(false, wire::acl_permission::deny);
-  cluster::mirror::call_result<> outcome;
-  for (const auto& each : changes) {
-    const auto done = admin_.change_access(each);
-    if (done || done.error().code == errc::unknown_member) // The rule is gone already.
-      continue;
-    outcome = target_failure(done.error());
-    // An identity with too many rules must not delay the revocations.
-    if (done.error().code != errc::throttled || !std::holds_alternative<wire::rule_facts>(each))
-      break;
-  }
-  return outcome;
+  plan_revocations(replaced);
+  plan_acls(removed, false, wire::acl_permission::deny);
+  for (const auto& each : changes)
+    if (const auto done = admin_.change_access(each);
+        !done && done.error().code != errc::unknown_member) // That rule is gone already.
+      return target_failure(done.error());
+  return {};
 }
 
 } // namespace lance::actors::mirror

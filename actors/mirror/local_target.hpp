@@ -58,6 +58,9 @@ class local_target final : public cluster::mirror::target_cluster {
   }
   cluster::mirror::call_result<std::vector<wire::mirror_offset>>
   group_offsets_in(std::span<const std::string> topics) override;
+  cluster::mirror::call_result<std::vector<wire::mirror_offset>>
+  offsets_of_groups(std::span<const std::string> groups,
+                    std::span<const std::string> topics) override;
   cluster::mirror::call_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) override;
 

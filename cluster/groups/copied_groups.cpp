@@ -42,7 +42,7 @@ result<std::optional<offsets_copied>> group_table::plan_copy(offsets_copied entr
   if (of != nullptr)
     std::erase_if(entry.offsets, [&](const partition_offset& each) {
       const auto known = of->offsets.find(each.at);
-      return known != of->offsets.end() && !known->second.noted &&
+      return known != of->offsets.end() && !known->second.noted && !known->second.copied &&
              known->second.record == each.record && known->second.metadata == each.metadata;
     });
   auto checked = checked_copies(entry.group, std::move(entry.offsets));

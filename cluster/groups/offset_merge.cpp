@@ -45,7 +45,7 @@ class offset_merger {
     LANCE_CHECK(entry.origin.own || !origin_.own || planned.response.is_idle);
     if (!entry.origin.own)
       planned.response.copied = list([this](const auto& each, const auto& row) {
-        return follows(row) && !partitions_.contains(each.at);
+        return follows(row) && each.has_source && !partitions_.contains(each.at);
       });
     if (entry.offsets.empty() && entry.removed.empty() && entry.origin == origin_)
       return planned;
@@ -65,12 +65,15 @@ class offset_merger {
 
     [[nodiscard]] bool is_removed() const noexcept { return copy.source_record < 0; }
     [[nodiscard]] bool source_is_ahead() const noexcept {
-      return local->record && local->record < copy.record;
+      return local->record &&
+             (copy.lowered ? std::cmp_less(local->record->value, copy.source_record)
+                           : local->record < copy.record);
     }
     // Version 0.5.0 stored no offsets of the source, so only an advance shows. After a recopy the
     // source's offset may count records that it has lost.
     [[nodiscard]] bool has_moved() const noexcept {
-      if (local == nullptr || local->noted)
+      // A return or a rollback moves the source's offset to the one here.
+      if (local == nullptr || local->noted || (!copy.lowered && local->record == copy.record))
         return false;
       if (local->has_source)
         return local->source_record != copy.source_record;
@@ -146,12 +149,16 @@ class offset_merger {
     const auto* local = partition.local;
     const auto& copy = partition.copy;
     if (partition.is_removed()) {
-      if (local != nullptr && !origin_.own && follows(*partition.row))
+      if (local != nullptr && local->has_source && !origin_.own && follows(*partition.row))
         entry.removed.push_back(copy.at);
       return;
     }
     const bool knows_source =
         local != nullptr && local->has_source && local->source_record == copy.source_record;
+    // An offset beyond the source's end follows the end only until the group has moved.
+    if (origin_.own && knows_source && local->copied && !local->lowered &&
+        local->record < copy.record)
+      return;
     if (is_replaced(partition, entry)) {
       if (!knows_source || !local->copied || local->record != copy.record ||
           local->lowered != copy.lowered || local->metadata != copy.metadata)

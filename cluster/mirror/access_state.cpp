@@ -41,7 +41,7 @@ void plan_access_state(const mirrors& table, const wire::mirror_link& link,
     return;
   const auto stage = table.stage_of(link.name);
   bool resumes = false;
-  bool forks = false;
+  std::ptrdiff_t forks = 0;
   for (const auto& entry : entries) {
     if (const auto* changed = std::get_if<mirror_link_kept>(&entry))
       resumes = resumes || (changed->row.acls && !link.acls) ||
@@ -52,14 +52,19 @@ void plan_access_state(const mirrors& table, const wire::mirror_link& link,
     if (known == table.topics().end())
       continue;
     const auto& before = *known->second;
-    forks = forks || (!before.is_forked() && kept->row.is_forked());
+    forks += !before.is_forked() && kept->row.is_forked() ? 1 : 0;
     resumes = resumes || (before.is_forked() && !kept->row.is_forked() && !stage.has_failed_over);
   }
   const bool was_resumed = table.has_mark(link.name, access_resumed());
+  const auto is_following = [&](const auto& each) {
+    return each.second->link == link.name && !each.second->deleted && !each.second->is_forked();
+  };
   mirror_marks_changed change{link.name};
   if (resumes && !access_follows(table, link.name))
     change = {link.name, {access_resumed()}, {access_ended()}};
-  else if (forks && was_resumed)
+  else if (forks > 0 && forks == std::ranges::count_if(table.topics(), is_following))
+    change = {link.name, {access_ended()}, {access_resumed()}};
+  else if (forks > 0 && was_resumed)
     change.unmarked.push_back(access_resumed());
   else if (stage.is_finished() && !was_resumed && !table.has_mark(link.name, access_ended()))
     change.marked.push_back(access_ended());

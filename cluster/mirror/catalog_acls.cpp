@@ -65,6 +65,7 @@ call_result<std::vector<grant>> read_source_grants(compared_grants& to, const mi
     return tl::unexpected{shown.error()};
   if (is_lance && tables.formats >= runtime::migration_level) {
     auto stored = source.grants();
+    to.state.shown_as_acls = {shown->begin(), shown->end()};
     to.state.compares_rules = stored.has_value();
     if (stored || stored.error().cause != wire::mirror_cause::refused_by_source ||
         !tables.table.marks_of(link, wire::mirror_mark_kind::rule).empty())

@@ -13,6 +13,10 @@ namespace {
 
 constexpr std::size_t grant_notes_max = 100;
 
+bool is_shared(std::string_view principal) noexcept {
+  return principal == "User:*" || principal.starts_with("Group:");
+}
+
 class grant_planner {
  public:
   explicit grant_planner(const grant_state& state) : state_(state) {
@@ -28,6 +32,10 @@ class grant_planner {
     for (const auto& each : state.at_source)
       if (has_pattern(each) || std::holds_alternative<rule_grant>(each))
         wider_.emplace(grantee_of(each), &each);
+    for (const auto& each : state.at_source)
+      if (is_denial(each) && !is_on_topics(each) && !state.present.contains(each) &&
+          is_frozen(each))
+        lacking_denials_.insert(is_shared(grantee_of(each)) ? "User:*" : grantee_of(each));
   }
 
   grant_plan run() {
@@ -40,9 +48,7 @@ class grant_planner {
       const bool is_present = state_.present.contains(each);
       if (!is_present)
         plan_.added.push_back(each);
-      // An earlier link may have left the grant. One that also serves other topics is not adopted.
-      if (!state_.marked.contains(each) &&
-          (!is_present || topics_under(each, state_.others).empty()))
+      if (!state_.marked.contains(each) && (!is_present || is_adopted(each)))
         plan_.marked.push_back(each);
     }
     for (const auto& each : state_.marked) {
@@ -58,6 +64,13 @@ class grant_planner {
   }
 
  private:
+  // An earlier link may have left the grant. One that serves other topics stays the operator's.
+  [[nodiscard]] bool is_adopted(const grant& one) const {
+    return !administrators_.contains(grantee_of(one)) &&
+           (!is_on_topics(one) || (!topics_under(one, state_.following).empty() &&
+                                   topics_under(one, state_.others).empty()));
+  }
+
   // Rights on groups and transactional ids belong to an application, which has moved if it has
   // rights on a forked topic.
   [[nodiscard]] bool is_frozen(const grant& one) const {
@@ -66,13 +79,14 @@ class grant_planner {
              (state_.has_ended &&
               (has_pattern(one) || topics_under(one, state_.following).empty()));
     const auto grantee = grantee_of(one);
-    const bool is_shared = grantee == "User:*" || grantee.starts_with("Group:");
     return state_.has_ended || moved_.contains(grantee) || moved_.contains("User:*") ||
-           (is_shared && !moved_.empty());
+           (is_shared(grantee) && !moved_.empty());
   }
 
   // Returns true if a prefix, a wildcard or a rule of the source says what this literal ACL says.
   [[nodiscard]] bool source_implies(const grant& one) const {
+    if (state_.shown_as_acls.contains(one) && !is_denial(one))
+      return true;
     const auto* entry = std::get_if<wire::acl>(&one);
     if (entry == nullptr || !is_on_topics(one) || has_pattern(one))
       return false;
@@ -83,8 +97,23 @@ class grant_planner {
     });
   }
 
+  // A DENY that is withheld may be the exception to a new ALLOW.
+  [[nodiscard]] bool needs_denial(const std::string& grantee) const {
+    return lacking_denials_.contains(grantee) || lacking_denials_.contains("User:*") ||
+           (is_shared(grantee) && !lacking_denials_.empty());
+  }
+
   void follow(const grant& one) {
     const bool admits_application = !is_on_topics(one) && !is_denial(one) && !state_.has_ended;
+    if (admits_application && !state_.present.contains(one) && needs_denial(grantee_of(one))) {
+      plan_.notes.push_back(
+          {"acls",
+           {.detail =
+                "a new right of " + wire::mirror_text(grantee_of(one), 255) +
+                " on groups or transactional ids waits until the source's DENYs are repeated here"},
+           true});
+      return;
+    }
     if (state_.present.contains(one) || admits_application || !is_frozen(one)) {
       wanted_.insert(one);
       return;
@@ -151,6 +180,7 @@ class grant_planner {
   std::vector<std::string> frozen_;
   std::set<std::string> moved_; ///< Principals with a right on a forked topic.
   std::set<std::string> administrators_;
+  std::set<std::string> lacking_denials_;
   std::multimap<std::string, const grant*> wider_; ///< The source's patterns, by principal.
   std::set<grant> wanted_;
   grant_plan plan_;

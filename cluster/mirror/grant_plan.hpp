@@ -21,6 +21,7 @@ struct grant_state {
   std::vector<std::string> others{};    ///< The remaining topics of this cluster.
   bool has_ended = false;               ///< See access_follows().
   bool compares_rules = false;          ///< The source has shown its rules as rules.
+  std::set<grant> shown_as_acls{};      ///< Version 0.5.0 has copied the rules in this form.
 };
 
 struct grant_plan {

@@ -77,11 +77,12 @@ class group_rollback {
       here = require_stopped(*here).and_then([this] { return merge(); }).and_then([this] {
         return inspect();
       });
-    auto offsets = here.and_then([&](const auto&) { return target_.group_offsets_in(topics); });
+    auto offsets = here.and_then([&](const auto&) {
+      return target_.offsets_of_groups({&group_, 1}, topics);
+    });
     if (!offsets)
       return tl::unexpected{offsets.error()};
-    std::erase_if(*offsets,
-                  [&](const auto& each) { return each.group != group_ || each.offset < 0; });
+    std::erase_if(*offsets, [&](const auto& each) { return each.offset < 0; });
     if (offsets->empty())
       return refusal("it has no offsets in the topics of this link");
     std::set<std::pair<std::string_view, std::uint32_t>> copied;

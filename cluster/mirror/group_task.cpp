@@ -33,6 +33,9 @@ constexpr std::uint64_t overlooked_interval_ns = 60 * s_in_ns;
 constexpr std::uint64_t removal_delay_ns = 900 * ms_in_ns;
 /// A busy group is often a moment ahead of the copy, which is worth a remark only after this time.
 constexpr std::uint64_t lag_remark_ns = 10 * s_in_ns;
+/// A group that cannot be copied, which status names, holds up the consumers of a new topic so
+/// long.
+constexpr std::uint64_t new_topic_timeout_ns = 60 * s_in_ns;
 constexpr std::size_t group_notes_max = 20;
 
 struct group_round {
@@ -79,6 +82,7 @@ struct group_task::state {
   std::uint64_t round_due_ns = 0;
   std::uint64_t wanted_due_ns = 0;
   std::uint64_t overlooked_due_ns = 0;
+  std::optional<std::uint64_t> failing_ns{}; ///< New topics wait for a failing group since then.
   bool source_responds = true;
   std::int64_t complete_ms = 0;
   std::vector<wire::mirror_note> notes{};
@@ -154,11 +158,19 @@ void group_task::state::end_round(const wire::mirror_link& settings) {
       return !each.second.wanted_ns && !std::ranges::binary_search(round->names, each.first) &&
              (round->has_overlooked || !is_overlooked(settings, each.first));
     });
-  if (round->is_listed && round->is_complete) {
+  const auto now_ns = target.steady_ns();
+  const bool is_complete = round->is_listed && round->is_complete;
+  if (round->has_overlooked && !is_complete)
+    overlooked_due_ns = std::min(overlooked_due_ns, round_due_ns);
+  if (is_complete || !round->is_listed || round->new_topics.empty())
+    failing_ns.reset();
+  else if (!failing_ns)
+    failing_ns = now_ns;
+  if (is_complete || now_ns > failing_ns.value_or(now_ns) + new_topic_timeout_ns) {
     wire::mirror_update done{.link = link};
     for (const auto& topic : round->new_topics)
       done.unmarked.push_back({wire::mirror_mark_kind::offsets_pending, topic});
-    if (done.unmarked.empty() || target.update(done))
+    if ((done.unmarked.empty() || target.update(done)) && is_complete)
       complete_ms = round->began_ms;
   }
   notes = std::move(round->notes);
@@ -192,6 +204,8 @@ void group_task::state::copy(const wire::mirror_link& settings,
       offsets.push_back(*std::move(responses[at]));
     } else if (is_selected) {
       take_failure(names[at], members[at] ? responses[at].error() : members[at].error());
+    } else if (!responses[at] && responses[at].error().cause == wire::mirror_cause::unreachable) {
+      repeat_round();
     }
   }
 

@@ -2,20 +2,25 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 
 namespace lance::cluster::mirror {
 
 std::int64_t kept_records::first_kept(const mirror_tables& tables, const source_partition& at,
                                       target_cluster& target) {
-  constexpr std::uint64_t lookup_interval_ns = 10 * s_in_ns; // A lookup reads all groups.
+  constexpr std::uint64_t lookup_interval_ns = 10 * s_in_ns;
   const auto& topic = tables.topics.find(at.topic)->second;
   if (!topic.kept_groups.empty() && target.steady_ns() >= due_ns_) {
     std::vector<std::string> names;
+    std::set<std::string> groups;
     for (const auto& [name, each] : tables.topics)
-      if (!each.kept_groups.empty())
+      if (!each.kept_groups.empty()) {
         names.push_back(name);
+        groups.insert(each.kept_groups.begin(), each.kept_groups.end());
+      }
     offsets_.clear();
-    if (const auto found = target.group_offsets_in(names))
+    if (const auto found =
+            target.offsets_of_groups(std::vector<std::string>{groups.begin(), groups.end()}, names))
       for (const auto& each : *found)
         offsets_[{tables.topics.find(each.topic)->second.id, each.partition, each.group}] =
             each.offset;

@@ -8,6 +8,7 @@
 
 #include "cluster/mirror/group_offsets.hpp"
 #include "cluster/mirror/return_reading.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/plant.hpp"
 
 namespace lance::cluster::mirror {
@@ -107,19 +108,31 @@ call_result<std::vector<wire::mirror_offset>> offsets_of_own_groups(target_clust
     if (const auto* link = tables->table.link_of_group(each.group);
         link != nullptr && link->name == row.link)
       copied.insert(each.group);
+  // The link copies an offset again that it has copied, unless the source has lost its records.
+  const bool spares_copies =
+      tables->formats >= runtime::migration_level && !row.is_forked() &&
+      std::ranges::all_of(row.partitions, [](const auto& each) { return each.parted < 0; });
+  std::set<std::pair<std::string, std::uint32_t>> copies;
   std::vector<wire::mirror_group_change> requests;
   requests.reserve(copied.size());
   for (const auto& group : copied)
-    requests.push_back({.group = group, .verb = wire::mirror_group_verb::inspect});
+    requests.push_back(
+        {.group = group, .verb = wire::mirror_group_verb::inspect, .merges = spares_copies});
   if (!requests.empty()) {
     const auto response = target.change_groups(row.link, requests);
     if (!response)
       return tl::unexpected{response.error()};
     for (const auto& group : response->own)
       copied.erase(group);
+    for (const auto& group : response->merged)
+      for (const auto& each : group.copied)
+        if (each.topic == row.name)
+          copies.emplace(group.group, each.partition);
   }
-  std::erase_if(*offsets,
-                [&](const auto& each) { return each.offset < 0 || copied.contains(each.group); });
+  std::erase_if(*offsets, [&](const auto& each) {
+    return each.offset < 0 || copied.contains(each.group) ||
+           copies.contains({each.group, each.partition});
+  });
   return offsets;
 }
 

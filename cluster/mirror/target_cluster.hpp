@@ -5,6 +5,7 @@
 // effect.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -142,6 +143,16 @@ class target_cluster {
         return some;
       all.insert(all.end(), some->begin(), some->end());
     }
+    return all;
+  }
+  /// Returns the offsets of these groups only, which ascend too. A real target reads no other
+  /// group.
+  [[nodiscard]] virtual call_result<std::vector<wire::mirror_offset>>
+  offsets_of_groups(std::span<const std::string> groups, std::span<const std::string> topics) {
+    auto all = group_offsets_in(topics);
+    if (all)
+      std::erase_if(
+          *all, [&](const auto& each) { return !std::ranges::binary_search(groups, each.group); });
     return all;
   }
   /// Shortens long ids, and returns when all are stored.
