@@ -137,7 +137,11 @@ lance_system_test("mirrors, records and groups" SCRIPT mirrors/mirror_test.py AR
 lance_system_test("mirrors, topics and commands" SCRIPT mirrors/mirror_test.py ARGS Topics)
 lance_system_test("mirrors, logins and rights" SCRIPT mirrors/mirror_access_test.py)
 lance_system_test("mirrors, faults of the source" SCRIPT mirrors/mirror_faults_test.py)
-lance_system_test("mirrors, cut-over" SCRIPT mirrors/mirror_move_test.py ARGS Cutover Manual)
+lance_system_test("mirrors, cut-over" SCRIPT mirrors/mirror_move_test.py ARGS Cutover)
+lance_system_test("mirrors, the runbook" SCRIPT mirrors/mirror_runbook_test.py)
+set_tests_properties("system: mirrors, the runbook" PROPERTIES TIMEOUT 1800)
+lance_system_test("mirrors, byte offsets" SCRIPT mirrors/mirror_translate_test.py)
+lance_system_test("mirrors, waves and rollbacks" SCRIPT mirrors/mirror_waves_test.py)
 lance_system_test("mirrors, forward and return" SCRIPT mirrors/mirror_move_test.py
   ARGS Forward Return WithoutAuthorizer)
 lance_system_test("mirrors, rarer paths" SCRIPT mirrors/mirror_edges_test.py)

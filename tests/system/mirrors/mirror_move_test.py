@@ -1,22 +1,18 @@
-"""Topics move from a source to its mirror and back: forward, cutover, return, and the manual.
+"""Topics move from a source to its mirror and back: forward, cutover and return.
 
     mirror_move_test.py <bindir> [TestClass[.test_name] ...]"""
 
 import concurrent.futures
 import contextlib
-import os
-import pathlib
-import re
 import threading
 
 from tests.kafka import raw
-from tests.kafka.mirror_sites import HANG_SECONDS, NOT_STORED, TOPIC_REFUSED, fence, require_same
+from tests.kafka.mirror_sites import HANG_SECONDS, NOT_STORED, TOPIC_REFUSED, fence
 from tests.kafka.raw_transactions import (INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE,
                                           PRODUCER_FENCED)
 from tests.system.lib import harness
 from tests.system.lib.mirror_pair import Pair, numbered
 from tests.system.lib.waiting import wait_for
-from tests.system.manual import manual_test
 
 
 class Move(Pair):
@@ -267,32 +263,6 @@ class WithoutAuthorizer(Pair):
         self.assertEqual(self.source.values(self.name)[10:], [b"late", b"later", b"here"])
         self.assert_same()
         self.site.wait_problem("mirror_diverged", present=False)
-
-
-class Manual(Pair):
-    SECURE_SOURCE = SECURE_SITE = True
-
-    def test_how_to_move_a_topic(self):
-        page = pathlib.Path(harness.source_dir(), "docs/mirrors.md").read_text(encoding="utf-8")
-        section = re.search(r"(?ms)^## How to move a topic$(.*?)(?=^## |\Z)", page)[1]
-        commands = [command for _, kind, block in manual_test.blocks(section) if kind == "sh"
-                    for _, command in manual_test.commands(block)]
-        self.source.create("orders", 2)
-        self.source.write("orders", numbered(0, 10))
-        self.source.commit("billing", "orders", 4)
-        self.site.source_flags(self.source)
-        environment = self.site.environment | {
-            "LANCE_SERVER": self.site.servers,
-            "PATH": harness.bindir() + os.pathsep + os.environ["PATH"]}
-        for command in commands:
-            told = harness.run("sh", "-c", command.replace("kafka-1:9092", self.source.servers),
-                               env=environment, timeout=HANG_SECONDS, cwd=self.site.directory)
-            self.assertEqual(told.code, 0, f"{command}{told}")
-
-        self.assertEqual(require_same(self.source, self.site, "orders"), 1)
-        self.assertEqual(self.site.position("billing", "orders")[0], 4)
-        self.assertEqual(self.source.refusal("orders"), TOPIC_REFUSED)
-        self.assertEqual(self.site.write("orders", [b"moved"]), 10)
 
 
 if __name__ == "__main__":
