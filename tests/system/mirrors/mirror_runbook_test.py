@@ -24,7 +24,7 @@ UNREAD = 2  # Each group leaves records unread, so that a jump to the end shows.
 class Login(Endpoint):
     def __init__(self, site, user):
         self.user = user
-        super().__init__(site.servers)
+        super().__init__(site.servers, site.cluster[1].client_address)
 
     def connect(self, address):
         line = Line(address)
