@@ -25,10 +25,18 @@ bool widens(const wire::mirror_link& before, const wire::mirror_link& after) {
          has_other(before.topics, after.topics, true);
 }
 
+// A deleted own topic counts too, because a deletion stores no end, and must not undo it.
+bool has_forked_all(const mirrors& table, std::string_view link) {
+  return !table.stage_of(link).has_following &&
+         std::ranges::any_of(table.topics(), [&](const auto& each) {
+           return each.second->link == link && each.second->is_forked();
+         });
+}
+
 } // namespace
 
 bool access_follows(const mirrors& table, std::string_view link) {
-  return !table.stage_of(link).is_finished() && !table.has_mark(link, access_ended());
+  return !has_forked_all(table, link) && !table.has_mark(link, access_ended());
 }
 
 bool access_would_follow(const mirrors& table, std::string_view link) {
@@ -66,7 +74,8 @@ void plan_access_state(const mirrors& table, const wire::mirror_link& link,
     change = {link.name, {access_ended()}, {access_resumed()}};
   else if (forks > 0 && was_resumed)
     change.unmarked.push_back(access_resumed());
-  else if (stage.is_finished() && !was_resumed && !table.has_mark(link.name, access_ended()))
+  else if (has_forked_all(table, link.name) && !was_resumed &&
+           !table.has_mark(link.name, access_ended()))
     change.marked.push_back(access_ended());
   else
     return;
