@@ -5,6 +5,7 @@
 `./dev bench --only mirror` runs the same. bench/README.md describes the parts."""
 
 import argparse
+import concurrent.futures
 import contextlib
 import dataclasses
 import json
@@ -34,7 +35,9 @@ OF_CONSUMER, OF_PRODUCER = 0.7, 0.8
 BACKLOG_DIVISORS = {1: 1, 1000: 3}
 STEADY_MB_S = {16: 12, 1000: 2}  # Each number of partitions has its load.
 AGE_SECONDS_MAX, SEALING_SECONDS_MAX, IDLE_PERCENT_MAX = 1.0, 5.0, 5.0
-PARTS = ("backlog", "steady", "idle")
+PREPARATION_SECONDS = 20  # A cut-over first watches the source, while it still forwards.
+SUBTASKS, CHECKPOINTS = 8, 10_000  # A Flink sink takes a transactional id for each pair.
+PARTS = ("backlog", "steady", "idle", "ids")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -147,14 +150,24 @@ class Bench:
         return statistics.median(ages)
 
     def cutover_seconds(self, lance: Broker, name: str, load: Load) -> float:
-        """The producers write through LANCE, and run through the cut-over. The time is that of the
-        command, which includes the state `sealing`."""
+        """The producers write through LANCE, and run through the cut-over. The time begins
+        before the last status without the state `sealing`, and ends with the command."""
         lance.lnc("mirror", "forward", "old", f"{name}-*")
-        moved = dataclasses.replace(load, existing=True, seconds=SEALING_SECONDS_MAX)
-        with self.loader.started(moved, target_of(lance), name) as next_line:
+        moved = dataclasses.replace(load, existing=True,
+                                    seconds=PREPARATION_SECONDS + SEALING_SECONDS_MAX)
+        with (self.loader.started(moved, target_of(lance), name) as next_line,
+              concurrent.futures.ThreadPoolExecutor(1) as pool):
             next_line()
             began = time.monotonic()
-            lance.lnc("mirror", "cutover", "old", f"{name}-*", "--timeout", f"{HANG_SECONDS}s")
+            cutover = pool.submit(lance.lnc, "mirror", "cutover", "old", f"{name}-*", "--timeout",
+                                  f"{HANG_SECONDS}s")
+            while not concurrent.futures.wait([cutover], 0.1).done:
+                asked = time.monotonic()
+                if any(each["row"]["state"] != "forwarding"
+                       for each in lance.lnc("mirror", "status", "old")["topics"]):
+                    break
+                began = asked
+            cutover.result()
             seconds = time.monotonic() - began
             next_line(), next_line()  # The load fails unless each record is acknowledged.
         return seconds
@@ -173,8 +186,17 @@ class Bench:
             age, sealing = map(statistics.median, zip(*rounds, strict=True))
             yield Figure(f"{mb_s} MB/s in {partitions} partitions: median age, s", age,
                          below=AGE_SECONDS_MAX)
-            yield Figure("  lnc mirror cutover under that load, s", sealing,
+            yield Figure("  pause of a cut-over under that load, s", sealing,
                          below=SEALING_SECONDS_MAX)
+
+    def ids(self) -> Iterator[Figure]:
+        source = mirror_sites.Endpoint(self.kafka.servers)
+        source.initialize_ids(SUBTASKS, CHECKPOINTS)
+        source.disconnect()
+        load = Load(partitions=16, rate=STEADY_MB_S[16] * 1_000_000 // RECORD_BYTES, warm_up=3)
+        pauses = [self.steady_round(f"ids{number}", load)[1] for number in range(self.rounds)]
+        yield Figure(f"pause with {SUBTASKS * CHECKPOINTS} transactional ids, s",
+                     statistics.median(pauses), below=SEALING_SECONDS_MAX)
 
     def idle_percent(self, lance: Broker) -> float:
         time.sleep(10)  # The node first writes what it has deferred.

@@ -4,6 +4,7 @@ An Endpoint is any cluster that speaks Kafka's protocol. A Site is a LANCE, whic
 Each wait is for a condition, and gives up only after HANG_SECONDS.
 """
 
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -92,6 +93,19 @@ class Endpoint:
 
     def producer(self, transactional_id: str | None = None, protocol: int = 1) -> Producer:
         return self._client(Producer, transactional_id, protocol).start()
+
+    def initialize_ids(self, subtasks: int, checkpoints: int) -> None:
+        """Leaves the transactional ids of a Flink sink at a cluster of one broker."""
+        self.producer("sink-0-0").close()
+
+        def of_subtask(subtask: int) -> None:
+            with self.line() as line:
+                for number in range(checkpoints):
+                    body = text(f"sink-{subtask}-{number}") + pack("i", 60_000)
+                    wait_for(lambda body=body: line.ask(22, 1, body).take("ih")[1], equals=0)
+
+        with concurrent.futures.ThreadPoolExecutor(subtasks) as pool:
+            list(pool.map(of_subtask, range(subtasks)))
 
     def adopt(self, producer: Producer) -> Producer:
         """Returns a producer of this cluster with the id, epoch and sequences of another one."""

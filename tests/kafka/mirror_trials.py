@@ -9,11 +9,9 @@ import typing
 from collections.abc import Callable
 
 from tests.kafka import (mirror_clients, mirror_frameworks, mirror_kafka, mirror_records,
-                         mirror_secured, tools)
+                         mirror_secured, mirror_zookeeper, tools)
 from tests.kafka.mirror_sites import Site
 from tests.system.lib import evidence, harness
-
-SITES = "sites"  # This trial is between two clusters of LANCE.
 
 
 class Trial(typing.NamedTuple):
@@ -37,7 +35,6 @@ FROM_KAFKA = {
     "flink-3.9": Trial(mirror_frameworks.flink, mirror_kafka.OLDER),
     "streams": Trial(mirror_frameworks.streams),
 }
-ALL = (*FROM_KAFKA, SITES)
 
 
 def move_from_kafka(name: str) -> str:
@@ -72,12 +69,28 @@ def lose_a_site() -> str:
     return "FAILED" if done.returncode else "ok"
 
 
+def move_from_kafka_2() -> str:
+    try:
+        mirror_zookeeper.run()
+    except tools.Missing as missing:
+        print(f"zookeeper: skipped: {missing}", flush=True)
+        return "skipped"
+    except Exception:
+        traceback.print_exc(file=sys.stdout)
+        return "FAILED"
+    return "ok"
+
+
+OTHERS = {"zookeeper": move_from_kafka_2, "sites": lose_a_site}
+ALL = (*FROM_KAFKA, *OTHERS)
+
+
 def run(names: list[str]) -> set[str]:
     """Prints a table, and returns the results that occur in it."""
     rows = []
     for name in names:
         began = time.monotonic()
-        result = lose_a_site() if name == SITES else move_from_kafka(name)
+        result = OTHERS[name]() if name in OTHERS else move_from_kafka(name)
         rows.append((name, time.monotonic() - began, result))
     print(f"\n{'trial':16}{'seconds':>8}  result")
     for name, seconds, result in rows:

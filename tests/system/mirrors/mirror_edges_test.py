@@ -70,7 +70,6 @@ class Gate(Pair):
         wait_for(lambda: self.site.committed.group_offset(self.group, self.name)[0],
                  lambda error: error != UNSTABLE_OFFSET_COMMIT,
                  what="the group has the marker", seconds=HANG_SECONDS)
-        self.source.commit(self.group, self.name, 5)
         self.site.wait_copied(self.name)
         self.assertEqual(self.site.committed.group_offset(self.group, self.name), (0, 7))
 

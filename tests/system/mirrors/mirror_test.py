@@ -357,6 +357,7 @@ class Groups(Pair):
         self.site.commit(self.group, self.name, 5)
         self.assert_logged("event=mirror_group_released", self.site.cluster[1])
 
+        self.site.join(self.group, self.name)
         self.site.kill()
         self.source.commit(self.group, self.name, 9)
         self.source.join(self.group, self.name)
@@ -369,7 +370,8 @@ class Groups(Pair):
         self.site.commit(self.group, local, 0)
         self.source.commit(self.group, self.name, 3)
         self.follow()
-        self.assertEqual(self.site.position(self.group, self.name), (-1, ""))
+        self.assertEqual(self.site.position(self.group, self.name), (3, ""))
+        self.assertEqual(self.site.position(self.group, local), (0, ""))
         self.assertEqual(self.site.try_commit(self.group, self.name, 1), 0)
 
 

@@ -6,6 +6,7 @@ from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import leaders, steady_writer, upgrade_feature
 
 TOPIC, GROUP, TARGETS = "mirrored", "mirrored-readers", "LANCE_MIRROR_TARGETS"
+ROLLED_BACK = "rolled-back-readers"
 
 
 class Mirrors(upgrade_feature.Feature):
@@ -74,8 +75,11 @@ class MirrorAtWork(upgrade_feature.Feature):
         self.copy = Endpoint(test.cluster.servers)
         test.addCleanup(self.copy.disconnect)
         test.lnc("mirror", "create", "old", "--from", self.source.servers, "--topics", TOPIC,
-                 "--groups", GROUP)
+                 "--groups", f"{GROUP},{ROLLED_BACK}")
         self.check_replaced(test.cluster[1])
+        # The released version never copies this group again, although it runs at the source.
+        self.copy.commit(ROLLED_BACK, TOPIC, 0)
+        self.source.commit(ROLLED_BACK, TOPIC, 1)
 
     def check_replaced(self, node: clusters.Node) -> None:
         """The leader of a partition fetches it from the source."""
@@ -86,9 +90,19 @@ class MirrorAtWork(upgrade_feature.Feature):
             self.writer.verify(self.copy, self.released_lnc)
         wait_for(lambda: self.copy.position(GROUP, TOPIC)[0], equals=end)
 
+    def check_before_finish(self) -> None:
+        for words in (("rollback", "old", GROUP), ("status", "old", "--check")):
+            wait_for(lambda words=words: self.test.lnc("mirror", *words, code=None),
+                     lambda told: "lnc cluster upgrade --finish" in told.errors)
+
     def check_after_finish(self) -> None:
         for node in self.test.cluster:
             self.check_replaced(node)
+        wait_for(lambda: self.copy.position(ROLLED_BACK, TOPIC)[0], equals=1)
+        self.copy.commit(ROLLED_BACK, TOPIC, 2)
+        self.test.lnc("mirror", "rollback", "old", ROLLED_BACK)
+        self.test.assertEqual(self.source.position(ROLLED_BACK, TOPIC)[0], 2)
+        self.test.lnc("mirror", "status", "old", "--check", *PATIENCE, timeout=300)
         self.writer.stop()
         self.test.lnc("mirror", "cutover", "old", TOPIC, "--fence", "none", *PATIENCE, timeout=300)
         self.writer.verify(self.copy, self.released_lnc)

@@ -1,0 +1,237 @@
+"""A migration is repeated, rolled back or done in waves, and keeps its groups, rights and records.
+
+    mirror_waves_test.py <bindir> [TestClass[.test_name] ...]"""
+
+import concurrent.futures
+import shlex
+
+from tests.kafka.mirror_sites import HANG_SECONDS, LOADING, PATIENCE, ROOT
+from tests.kafka.raw_line import DENY, PREFIXED, TOPIC, acl
+from tests.system.lib import harness
+from tests.system.lib.mirror_pair import Pair, numbered
+from tests.system.lib.waiting import wait_for
+
+
+class Waves(Pair):
+    def check(self, code=0):
+        return self.site.lnc("mirror", "status", self.name, "--check", *PATIENCE, code=code)
+
+    def group_status(self, group, state):
+        def find(link):
+            return [each for each in link["groups"] if (each["name"], each["state"]) == (group, state)]
+
+        return find(self.site.wait_link(self.name, find))[0]
+
+    def commands(self):
+        self.site.wait_copied(self.name)
+        details = [each["trouble"]["detail"]
+                   for each in self.site.status(self.name)["links"][0]["facts"]["notes"]]
+        return [shlex.split(each.partition(": lnc ")[2]) for each in details if ": lnc " in each]
+
+
+class Groups(Waves):
+    def setUp(self):
+        super().setUp()
+        self.group = self.name + "-readers"
+        self.fill()
+
+    def test_a_group_moves_back_and_forth(self):
+        self.source.commit(self.group, self.name, 2)
+        self.follow()
+        self.site.commit(self.group, self.name, 5)
+        member = self.site.join(self.group, self.name)
+        self.assertIn("has members", self.site.refused("mirror", "rollback", self.name, self.group))
+        self.site.leave(self.group, member)
+        self.site.lnc("mirror", "rollback", self.name, self.group)
+        self.assertEqual(self.source.position(self.group, self.name)[0], 5)
+
+        self.site.kill()
+        self.source.commit(self.group, self.name, 3)
+        self.site.start().wait_copied(self.name)
+        self.assertEqual(self.site.position(self.group, self.name)[0], 3)
+        self.assertGreater(self.group_status(self.group, "copied")["copied_ms"], 0)
+        self.check()
+
+    def test_a_topic_that_is_added_later_brings_the_offsets_of_an_own_group(self):
+        self.source.create(later := "later-" + self.name)
+        self.source.write(later, numbered(0, 10))
+        for topic in (self.name, later):
+            self.source.commit(self.group, topic, 4)
+        self.follow()
+        self.assertIn(later, self.group_status(self.group, "copied")["detail"])
+        self.site.commit(self.group, self.name, 7)
+        self.site.join(self.group, self.name)
+        self.site.lnc("mirror", "set", self.name, "--topics", f"{self.name},{later}")
+        wait_for(lambda: self.site.describe(later)[0], equals=0, every=0.01)
+        self.assertEqual([self.site.position(self.group, each)[0] for each in (later, self.name)],
+                         [4, 7])
+
+    def test_a_new_link_copies_a_group_that_a_drill_has_made_own(self):
+        self.source.commit(self.group, self.name, 2)
+        self.follow()
+        self.operate("failover")
+        self.site.commit(self.group, self.name, 10)
+        self.site.lnc("mirror", "delete", self.name, "--yes")
+        self.site.lnc("topic", "delete", self.name, "--yes")
+        self.follow()
+        self.assertEqual(self.site.position(self.group, self.name)[0], 2)
+
+    def test_only_the_deletion_of_a_group_removes_its_offsets(self):
+        for group in (self.group, kept := self.group + "2"):
+            self.source.commit(group, self.name, 6)
+        self.follow()
+        self.source.lnc("group", "delete", self.group, "--yes")
+        wait_for(lambda: self.site.position(self.group, self.name)[0], equals=-1)
+        self.source.lnc("topic", "delete", self.name, "--yes")
+        self.assertIn("not_listed", self.site.refused("mirror", "forward", self.name, self.name))
+        deleted_ms = self.site.status(self.name)["now_ms"]
+        self.site.wait_link(self.name, lambda link: link["facts"]["groups_ms"] > deleted_ms + 4000)
+        self.assertEqual(self.site.position(kept, self.name)[0], 6)
+
+    def test_status_says_why_a_group_waits_or_is_not_copied(self):
+        self.source.join(self.group, self.name)
+        self.source.commit("forgotten", self.name, 1)
+        self.follow()
+        wait_for(lambda: self.site.try_commit(self.group, self.name, 1), equals=LOADING)
+        self.assertIn("members at the source", self.group_status(self.group, "waiting")["detail"])
+        self.assertIn("group forgotten", self.check(code=1).errors)
+        self.site.lnc("mirror", "set", self.name, "--groups", f"{self.name}*,!forgotten")
+        self.check()
+
+
+class Rights(Waves):
+    SECURE_SOURCE = SECURE_SITE = True
+
+    def tearDown(self):
+        self.site.lnc("mirror", "set", self.name, "--no-acls", "--no-users")
+        super().tearDown()
+
+    def may(self, side, user, *words):
+        code = side.lnc("acl", "check", "User:" + user, *words, code=None).code
+        self.assertIn(code, (0, 4))
+        return code == 0
+
+    def test_a_topic_keeps_its_rights_at_its_cutover(self):
+        self.fill()
+        self.source.create(later := self.name + "-later")
+        self.source.grant(by_prefix := acl("shop", "Write", TOPIC, self.name, PREFIXED))
+        self.follow("--acls")
+        self.operate("cutover", "--force")
+        self.source.revoke(by_prefix)
+        self.source.grant(acl("guest", "Write", TOPIC, self.name, PREFIXED))
+        (revocation,) = self.commands()
+        self.assertEqual([self.may(self.site, user, "produce", topic) for user in ("shop", "guest")
+                          for topic in (self.name, later)], [True, False, False, True])
+        self.site.lnc(*revocation)
+        self.assertEqual((self.commands(), self.may(self.site, "shop", "produce", self.name)),
+                         ([], False))
+
+    def test_a_deny_arrives_before_its_topic(self):
+        self.fill()
+        self.follow("--acls")
+        self.source.grant(deny := acl("guest", "Read", TOPIC, self.name + "-new", permission=DENY))
+        self.source.create(self.name + "-new")
+        wait_for(lambda: self.site.describe(self.name + "-new")[0], equals=0)
+        self.assertIn(deny, self.site.acls())
+
+    def test_rules_are_copied_as_rules(self):
+        self.source.create(topic := self.name + "-eu")
+        for rule in (("consume", "*-eu"), ("group", "job-*")):
+            self.source.lnc("acl", "allow", "User:job", *rule, "--cluster")
+        self.follow("--acls")
+        for side in (self.source, self.site):
+            self.assertEqual([self.may(side, "job", *each) for each in (
+                ("consume", topic), ("group", "job-1"), ("admin", "job-1", "--group"))],
+                [True, True, False])
+        self.source.lnc("acl", "withdraw", "User:job", "consume", "*-eu", "--cluster")
+        self.site.wait_copied(self.name)
+        self.assertFalse(self.may(self.site, "job", "consume", topic))
+
+    def test_a_returning_site_restores_no_user(self):
+        self.fill()
+        self.source.lnc("token", "create", "leaked", "--cluster")
+        self.follow("--users")
+        self.operate("failover")
+        self.site.lnc("token", "revoke", "leaked", "--cluster")
+        self.source.create(self.name + "-new")
+        self.site.wait_state(self.name, self.name + "-new", "following")
+        self.site.wait_copied(self.name)
+        self.assertNotIn("leaked", self.site.lnc("token", "list", "--cluster").text)
+
+    def test_status_hides_what_the_caller_may_not_describe(self):
+        self.fill()
+        for side in (self.source, self.site):
+            side.create(self.name + "-secret")
+        self.source.commit(self.name + "-secret-readers", self.name, 1)
+        self.site.follow(self.name, self.source, self.name + "*", "--groups", self.name + "*")
+        self.site.wait_link(self.name, lambda link: link["groups"] and link["facts"]["notes"])
+        token = self.site.lnc("token", "create", "visitor", "--cluster").lines()[0]
+        self.site.lnc("acl", "allow", "User:visitor", "consume", "open", "--cluster")
+        told = self.site.lnc("--json", "--token-file", self.site.save("visitor", token), "mirror",
+                             "status", self.name)
+        self.assertEqual((len(told.json_lines()[0]["links"]), "secret" in told.text), (1, False))
+
+    def test_forwarding_without_write_is_named(self):
+        self.fill()
+        self.follow()
+        self.operate("forward")
+        self.source.grant(deny := acl(ROOT, "Write", TOPIC, self.name, permission=DENY))
+        self.addCleanup(self.source.revoke, deny)
+        wait_for(lambda: self.site.refusal(self.name) != 0 and "needs Write" in self.check(None).errors)
+        self.operate("forward", "--undo")
+        self.assertIn("lack Write", self.site.refused("mirror", "forward", self.name, self.name))
+
+
+class Records(Waves):
+    def test_the_copy_keeps_records_for_the_groups_of_both_sides(self):
+        self.fill()
+        self.source.lnc("topic", "set", self.name, "--keep-for", there := self.name + "-there")
+        self.source.commit(there, self.name, 10)
+        self.follow()
+        self.assertIn(there, self.site.lnc("topic", "describe", self.name).text)
+        self.site.commit("here", self.name, 3)
+        self.site.lnc("topic", "set", self.name, "--keep-for", there, "--keep-for", "here")
+        self.site.wait_copied(self.name)
+        self.source.trim(self.name, 8)
+        self.assertEqual(wait_for(lambda: self.site.start_of(self.name)), 3)
+
+    def cut_over_beside(self, side, code):
+        """A producer that does not retry writes until the cut-over ends. Returns what lnc prints."""
+        self.fill()
+        self.follow()
+        self.operate("forward")
+        producer = side.producer()
+        side.write(self.name, numbered(10, 1), producer=producer)
+        producer.seconds, count = 0, 11
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            cutover = pool.submit(self.site.lnc, "mirror", "cutover", self.name, self.name,
+                                  "--fence", "none", *PATIENCE, code=code)
+            while not concurrent.futures.wait([cutover], 3 if code else 0.01).done:
+                side.write(self.name, numbered(count, 1), producer=producer)
+                count += 1
+        wait_for(lambda: self.site.values(self.name), equals=numbered(0, count), seconds=HANG_SECONDS)
+        return cutover.result().errors
+
+    def test_a_cutover_fails_no_forwarded_record(self):
+        self.cut_over_beside(self.site, 0)
+        self.assertEqual(self.site.status(self.name)["topics"][0]["direct_write_ms"], 0)
+
+    def test_a_cutover_finds_a_slow_producer_at_the_source(self):
+        self.assertIn("still_written", self.cut_over_beside(self.source, 1))
+        status = self.site.wait_state(self.name, self.name, "forwarding")
+        self.assertGreater(status["direct_write_ms"], status["row"]["ordered_ms"])
+
+    def test_forwarding_outlasts_a_stop_and_a_recopy(self):
+        self.fill()
+        self.follow()
+        self.operate("forward")
+        self.source.lnc("topic", "delete", self.name, "--yes")
+        self.source.create(self.name)
+        self.site.wait_state(self.name, self.name, "stopped")
+        self.assertEqual(self.site.write(self.name, [b"stopped"]), 0)
+        self.assertEqual(self.operate("recopy")["row"]["state"], "forwarding")
+        self.assertEqual(self.site.write(self.name, [b"copied again"]), 1)
+
+
+if __name__ == "__main__":
+    harness.main()
