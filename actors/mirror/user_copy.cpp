@@ -187,13 +187,55 @@ class user_planner {
     if (plan.notes.size() < user_notes_max)
       plan.notes.push_back({user_subject_of(mark),
                             {wire::mirror_cause::none,
-                             "this cluster has its own one with that name, which stays as it is"}});
+                             "this cluster has its own one with that name, which stays as it is. "
+                             "If it is removed here, the link copies the source's"}});
   }
 
   std::map<std::string_view, const wire::exported_user*> users_;
   std::map<std::string_view, const wire::quota_facts*> quotas_;
   std::set<std::pair<wire::mirror_mark_kind, std::string>> marked_;
 };
+
+// A user that differs from the source's matters if it has rights on a topic that follows. A user
+// with rights only on own topics belongs to an application that has moved, and outlasts the
+// source's.
+void weigh_by_rights(user_plan& plan, const std::vector<cluster::mirror::grant>& grants,
+                     const cluster::mirror::mirrors& table, const std::string& link) {
+  std::vector<std::string> following;
+  std::vector<std::string> forked;
+  for (const auto& [name, row] : table.topics())
+    if (!row->deleted && (row->is_forked() || row->link == link))
+      (row->is_forked() ? forked : following).push_back(name);
+  std::set<std::string> moving;
+  std::set<std::string> moved;
+  std::set<std::string> administrators;
+  for (const auto& each : grants) {
+    if (makes_administrator(each))
+      administrators.insert(grantee_of(each));
+    if (!is_denial(each) && !topics_under(each, following).empty())
+      moving.insert(grantee_of(each));
+    if (!is_denial(each) && !topics_under(each, forked).empty())
+      moved.insert(grantee_of(each));
+  }
+  const auto has = [](const std::set<std::string>& principals, const std::string& user) {
+    return principals.contains("User:" + user) || principals.contains("User:*");
+  };
+  for (auto& note : plan.notes) {
+    const auto user = note.subject.substr(note.subject.find(' ') + 1);
+    note.blocks =
+        !note.subject.starts_with("quota ") && has(moving, user) && !has(administrators, user);
+  }
+  user_plan withheld;
+  std::erase_if(plan.steps, [&](const user_step& step) {
+    const bool stays = step.removes && !step.changes.empty() &&
+                       step.mark.kind != wire::mirror_mark_kind::quota &&
+                       has(moved, step.mark.key) && !has(moving, step.mark.key);
+    if (stays)
+      withheld.steps.push_back(step);
+    return stays;
+  });
+  std::ranges::move(removals_in(withheld), std::back_inserter(plan.notes));
+}
 
 tl::unexpected<wire::mirror_error> own_users_failed(const client::failure& why) {
   return from_kafka::failed_with(wire::mirror_cause::local_failure,
@@ -258,6 +300,12 @@ copy_users(const wire::mirror_link& link, const source_means& means,
   // A fail-over may have happened while the source was slow to respond.
   if (!cluster::mirror::access_follows(target.tables()->table, link.name))
     return removals_in(plan);
+  if (!plan.notes.empty() || std::ranges::any_of(plan.steps, &user_step::removes)) {
+    const auto grants = read_grants(own, true);
+    if (!grants)
+      return own_users_failed(grants.error());
+    weigh_by_rights(plan, *grants, target.tables()->table, link.name);
+  }
   if (plan.steps.empty())
     return std::move(plan.notes);
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "cluster/mirror/catalog_acls.hpp"
 #include "runtime/check.hpp"
 
 namespace lance::cluster::mirror {
@@ -26,6 +27,8 @@ class grant_planner {
     for (const auto& each : state.present) {
       if (!is_denial(each) && !topics_under(each, state.forked).empty())
         moved_.insert(grantee_of(each));
+      if (!is_denial(each) && !topics_under(each, state.following).empty())
+        moving_.insert(grantee_of(each));
       if (makes_administrator(each))
         administrators_.insert(grantee_of(each));
     }
@@ -149,10 +152,16 @@ class grant_planner {
   // Kafka has no rules, so those here stand for what it does not show, such as its super users.
   void report_difference(const grant& one) {
     const auto topics = topics_under(one, state_.following);
-    if (topics.empty() || source_implies(one) || administrators_.contains(grantee_of(one)) ||
+    const auto* entry = std::get_if<wire::acl>(&one);
+    const bool is_of_application = !is_on_topics(one) &&
+                                   (entry == nullptr || is_copied_resource(entry->resource)) &&
+                                   moving_.contains(grantee_of(one)) && !is_frozen(one);
+    if ((topics.empty() && !is_of_application) || source_implies(one) ||
+        administrators_.contains(grantee_of(one)) ||
         (std::holds_alternative<rule_grant>(one) && !state_.compares_rules))
       return;
-    note(std::string{is_denial(one) ? "a DENY" : "a right"} + " on " + std::string{topics.front()} +
+    note(std::string{is_denial(one) ? "a DENY" : "a right"} + " on " +
+             std::string{topics.empty() ? "a group or transactional id" : topics.front()} +
              " holds only here. Add it at the source, or remove it",
          one, false);
     plan_.notes.back().blocks = true;
@@ -178,7 +187,8 @@ class grant_planner {
 
   const grant_state& state_;
   std::vector<std::string> frozen_;
-  std::set<std::string> moved_; ///< Principals with a right on a forked topic.
+  std::set<std::string> moved_;  ///< Principals with a right on a forked topic.
+  std::set<std::string> moving_; ///< Principals with a right on a topic that follows.
   std::set<std::string> administrators_;
   std::set<std::string> lacking_denials_;
   std::multimap<std::string, const grant*> wider_; ///< The source's patterns, by principal.

@@ -274,6 +274,16 @@ group_task::state::plan(const std::string& name, fitted_group group, const link_
   if (now_ns - progress.reached_ns > lag_remark_ns && !progress.remark.blocks)
     progress.remark.detail = "the copy of " + group.lagging + " has not reached its offset";
 
+  if (progress.has_members && !progress.own && stage.has_forked)
+    for (const auto& each : group.offsets)
+      if (const auto* row = tables->table.find_topic(each.topic);
+          row != nullptr && row->is_forked()) {
+        progress.remark = {.detail = "it runs at the source, which gets no more records of " +
+                                     each.topic + ". Restart it with this cluster's address",
+                           .blocks = true};
+        break;
+      }
+
   bool moves = false;
   if (progress.wanted_ns || runtime::planted(plant::mirror_idle_group_owned)) {
     auto obstacle = progress.obstacle(group, stage, now_ns);

@@ -1,5 +1,5 @@
 """A link logs in at Apache Kafka over TLS with each mechanism. Its user has only the rights that
-docs/mirrors.md names, and gets those of each step just before that step."""
+docs/mirror_reference.md names, and gets those of each step just before it."""
 
 import contextlib
 import json

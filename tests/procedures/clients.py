@@ -101,7 +101,11 @@ class Consumer:
         self._ask(8, 6, self._identity + offsets, "iisii")
 
     def leave(self) -> None:
+        """The coordinator responds before it has stored the change, so a kill could bring the
+        member back for its long session. A second request waits for that write."""
         self.site.leave(self.group, self._member)
+        self.site.committed.ask_coordinator(
+            self.group, GROUP_KEY, (13, 1, text(self.group) + text(self._member)), "i")
 
 
 class SteadyProducer:

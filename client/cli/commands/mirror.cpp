@@ -332,7 +332,7 @@ void add_cutover_options(CLI::App& command, wire::mirror_order& order) {
       ->default_str("acl");
   command.add_flag("--force", order.force,
                    "do not watch the source for producers that still write there, which the fence "
-                   "then fails; continue without transactional ids that cannot be copied");
+                   "then fails; continue without transactional ids or ACLs that cannot be copied");
 }
 
 void add_mirror_operations(CLI::App& mirror, context& shared) {

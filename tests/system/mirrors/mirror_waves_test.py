@@ -88,6 +88,13 @@ class Groups(Waves):
         self.site.wait_link(self.name, lambda link: link["facts"]["groups_ms"] > deleted_ms + 4000)
         self.assertEqual(self.site.position(kept, self.name)[0], 6)
 
+    def test_a_group_that_is_left_at_the_source_fails_the_check(self):
+        self.source.commit(self.group, self.name, 2)
+        self.source.join(self.group, self.name)
+        self.follow()
+        self.operate("cutover", "--fence", "none", "--force")
+        self.assertIn("gets no more records", self.check(code=1).errors)
+
     def test_status_says_why_a_group_waits_or_is_not_copied(self):
         self.source.join(self.group, self.name)
         self.source.commit("forgotten", self.name, 1)
@@ -157,6 +164,22 @@ class Rights(Waves):
         self.site.wait_state(self.name, self.name + "-new", "following")
         self.site.wait_copied(self.name)
         self.assertNotIn("leaked", self.site.lnc("token", "list", "--cluster").text)
+
+    def test_a_user_outlasts_the_source_only_with_its_moved_application(self):
+        self.fill()
+        self.source.create(later := self.name + "-later")
+        self.site.lnc("token", "create", "stale", "--cluster")
+        for user, topic in (("moved", self.name), ("moving", later), ("stale", later)):
+            self.source.lnc("token", "create", user, "--cluster")
+            self.source.grant(acl(user, "Write", TOPIC, topic))
+        self.follow("--acls", "--users")
+        self.operate("cutover", "--force")
+        for user in ("moved", "moving"):
+            self.source.lnc("token", "revoke", user, "--cluster")
+        self.assertIn("check failed: token stale", self.check(code=1).errors)
+        self.assertIn(["token", "revoke", "moved", "--cluster"], self.commands())
+        users = self.site.lnc("token", "list", "--cluster").text
+        self.assertEqual(("moved" in users, "moving" in users), (True, False))
 
     def test_status_hides_what_the_caller_may_not_describe(self):
         self.fill()
