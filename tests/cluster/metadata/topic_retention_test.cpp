@@ -112,4 +112,10 @@ TEST_CASE("retention rule: a mirror gets the meaning that the size has at its so
     CHECK(mirrored({{"lance.retention.rule", rule}, {"retention.bytes", "5"}}, true) == rule);
 }
 
+TEST_CASE_METHOD(sized_topic, "retention rule: a topic that follows its source has no age limit") {
+  send({"t", {.max_age_secs = 5}});
+  CHECK(log_retention_of(policy(), {}, true) == storage::retention_of(0, 0));
+  CHECK(log_retention_of(policy(), {}, false) == storage::retention_of(5, 0));
+}
+
 } // namespace lance::cluster::retention_rule_test

@@ -7,19 +7,23 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/mirror/catalog_settings.hpp"
+#include "cluster/security/access.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::cluster::mirror::catalog_test {
 
 using wire::mirror_cause;
 
 [[noreturn]] inline void unexpected_call() {
-  throw std::logic_error{"the catalog course has no use for this call"};
+  throw std::logic_error{"the catalog task has no use for this call"};
 }
 
 struct listed_source final : source_cluster {
   call_result<source_catalog> listed = source_catalog{"old", {{"orders", "id", {{1, 3}, {1, 7}}}}};
   call_result<wire::topic_settings> effective = wire::topic_settings{{"retention.ms", "1000"}};
   std::vector<wire::acl> entries;
+  call_result<std::vector<grant>> rules;
+  std::int64_t start = 0;
 
   call_result<source_catalog> catalog(std::span<const std::string>) override { return listed; }
   call_results<wire::topic_settings> settings(std::span<const std::string> names) override {
@@ -29,10 +33,13 @@ struct listed_source final : source_cluster {
   call_result<std::vector<wire::acl>> acls(const wire::acl_filter&, std::int32_t) override {
     return entries;
   }
+  call_result<std::vector<grant>> grants() override { return rules; }
+  default_access access_without_acls() override { unexpected_call(); }
   call_results<std::uint64_t> sizes(std::span<const std::string>) override { unexpected_call(); }
-  call_results<std::int64_t> offsets(std::span<const source_partition>, source_position,
+  call_results<std::int64_t> offsets(std::span<const source_partition> partitions, source_position,
                                      std::int64_t) override {
-    unexpected_call();
+    call_results<std::int64_t> all(partitions.size(), start);
+    return all;
   }
   call_results<source_epoch_end> epoch_ends(std::span<const source_epoch>) override {
     unexpected_call();
@@ -52,22 +59,25 @@ struct listed_source final : source_cluster {
   call_results<std::vector<source_producer>> producers(std::span<const source_partition>) override {
     unexpected_call();
   }
-  call_result<std::vector<source_transaction>> transactions() override { unexpected_call(); }
+  call_result<std::vector<source_transaction>> transactions(const transaction_filter&) override {
+    unexpected_call();
+  }
   call_result<> abort_transaction(const std::string&) override { unexpected_call(); }
   call_result<std::vector<std::string>> groups() override { unexpected_call(); }
   call_results<std::uint32_t> members(std::span<const std::string>) override { unexpected_call(); }
-  call_results<std::vector<wire::mirror_offset>>
-  group_offsets(std::span<const std::string>) override {
+  call_results<std::vector<wire::mirror_offset>> group_offsets(std::span<const std::string>,
+                                                               bool) override {
     unexpected_call();
   }
   call_result<> commit(std::span<const wire::mirror_offset>) override { unexpected_call(); }
 };
 
-struct table_site final : target_cluster {
-  mirror_tables now;
+struct table_target final : target_cluster {
+  mirror_tables now{.formats = runtime::migration_level};
+  std::int64_t start = 0;
   std::uint64_t clock_ns = s_in_ns;
   std::vector<wire::mirror_update> updates;
-  std::set<wire::acl> stored;
+  std::set<grant> stored;
   bool refuses_acls = false;
 
   void keep(const mirror_entry& entry) { REQUIRE(now.table.apply(entry)); }
@@ -93,11 +103,11 @@ struct table_site final : target_cluster {
       now.topics[each.name] = {{}, std::vector<log_id>(each.partitions), each.settings, 3};
     return wire::mirror_updated{};
   }
-  call_result<std::vector<wire::acl>> acls() override {
-    return std::vector<wire::acl>{stored.begin(), stored.end()};
+  call_result<std::vector<grant>> grants() override {
+    return std::vector<grant>{stored.begin(), stored.end()};
   }
-  call_result<> change_acls(std::span<const wire::acl> added,
-                            std::span<const wire::acl> removed) override {
+  call_result<> change_grants(std::span<const grant> added,
+                              std::span<const grant> removed) override {
     if (refuses_acls)
       return tl::unexpected{wire::mirror_error{mirror_cause::local_failure, "refused"}};
     stored.insert(added.begin(), added.end());
@@ -105,11 +115,18 @@ struct table_site final : target_cluster {
       stored.erase(each);
     return {};
   }
+  call_result<std::vector<std::string>> topic_names() override {
+    std::vector<std::string> names{"ours"};
+    for (const auto& [name, topic] : now.topics)
+      names.push_back(name);
+    return names;
+  }
   [[nodiscard]] node_id self() const noexcept override { return {}; }
   std::vector<log_id> led_logs() override { unexpected_call(); }
   bool disk_is_short() override { unexpected_call(); }
   call_result<> report(const wire::mirror_report&) override { unexpected_call(); }
-  call_result<std::vector<wire::mirror_progress>> progress(const std::string&) override {
+  call_result<std::vector<wire::mirror_topic_status>>
+  statuses(std::span<const std::string>) override {
     unexpected_call();
   }
   std::vector<result<wire::mirror_log_state>>
@@ -118,8 +135,8 @@ struct table_site final : target_cluster {
   }
   void append(log_id, std::span<const mirror_frame>) override { unexpected_call(); }
   std::vector<target_appended> appended(std::uint64_t) override { unexpected_call(); }
-  std::vector<result<target_extent>> extents(std::span<const log_id>) override {
-    unexpected_call();
+  std::vector<result<target_extent>> extents(std::span<const log_id> logs) override {
+    return {logs.size(), target_extent{start, 100, 100}};
   }
   call_result<std::vector<target_batch>> read(log_id, std::int64_t, std::uint32_t, bool) override {
     unexpected_call();
@@ -138,7 +155,7 @@ struct table_site final : target_cluster {
 
 struct catalog_story {
   listed_source source;
-  table_site target;
+  table_target target;
   catalog_task task{"old", source, target};
 
   catalog_story() {
@@ -170,7 +187,7 @@ inline wire::acl reader_of(const std::string& topic) {
           .operation = wire::acl_operation::read};
 }
 
-TEST_CASE("catalog_course: a matching topic gets its row and its shape in one update") {
+TEST_CASE("catalog_task: a matching topic gets its row and its shape in one update") {
   catalog_story the;
   the.source.listed->topics.push_back({"other", "id2", {{1, 0}}});
   const auto topics_ms = the.round().topics_ms; // The round moves the clock.
@@ -186,7 +203,7 @@ TEST_CASE("catalog_course: a matching topic gets its row and its shape in one up
   CHECK(the.target.updates.size() == 1);
 }
 
-TEST_CASE("catalog_course: the row notes epochs of the source that have passed its base") {
+TEST_CASE("catalog_task: the row notes epochs of the source that have passed its base") {
   catalog_story the;
   the.round();
   CHECK(the.row().source_epoch == 0);
@@ -197,7 +214,7 @@ TEST_CASE("catalog_course: the row notes epochs of the source that have passed i
   CHECK(the.row().epoch_base == base);
 }
 
-TEST_CASE("catalog_course: partitions and settings follow until the fork") {
+TEST_CASE("catalog_task: partitions and settings follow until the fork") {
   catalog_story the;
   the.round();
   the.change_row(wire::mirror_state::forwarding);
@@ -215,7 +232,7 @@ TEST_CASE("catalog_course: partitions and settings follow until the fork") {
   CHECK(the.target.updates.empty());
 }
 
-TEST_CASE("catalog_course: a new id stops the topic, and a missing topic only gets a note") {
+TEST_CASE("catalog_task: a new id stops the topic, and a missing topic only gets a note") {
   catalog_story the;
   the.round();
   the.source.listed->topics.clear();
@@ -231,7 +248,7 @@ TEST_CASE("catalog_course: a new id stops the topic, and a missing topic only ge
   CHECK(the.row().error.cause == mirror_cause::recreated);
 }
 
-TEST_CASE("catalog_course: a topic that cannot be created holds up no other") {
+TEST_CASE("catalog_task: a topic that cannot be created holds up no other") {
   catalog_story the;
   the.source.listed->topics.push_back({"orders-wide", "id2", std::vector<source_leader>(1025)});
   const auto facts = the.round();
@@ -241,14 +258,14 @@ TEST_CASE("catalog_course: a topic that cannot be created holds up no other") {
   CHECK(the.target.now.topics.size() == 1);
 }
 
-TEST_CASE("catalog_course: no topic is created without its settings") {
+TEST_CASE("catalog_task: no topic is created without its settings") {
   catalog_story the;
   the.source.effective = tl::unexpected{wire::mirror_error{mirror_cause::unreachable, "away"}};
   CHECK(the.round().topics_ms == 0);
   CHECK(the.target.now.table.topics().empty());
 }
 
-TEST_CASE("catalog_course: the topic of a recopy is created without waiting for the next round") {
+TEST_CASE("catalog_task: the topic of a recopy is created without waiting for the next round") {
   catalog_story the;
   the.round();
   the.round();
@@ -258,22 +275,22 @@ TEST_CASE("catalog_course: the topic of a recopy is created without waiting for 
   CHECK(the.target.now.topics.contains("orders"));
 }
 
-TEST_CASE("catalog_course: only copied ACLs are removed, and the fence is never copied") {
+TEST_CASE("catalog_task: only copied ACLs are removed, and the fence is never copied") {
   catalog_story the;
   the.target.stored = {reader_of("ours")};
   auto of_cluster = reader_of(std::string{wire::acl_cluster_name});
   of_cluster.resource = wire::acl_resource::cluster;
   the.source.entries = {reader_of("ours"), reader_of("orders"), fence_of("orders"), of_cluster};
   the.round();
-  CHECK(the.target.stored == std::set{reader_of("ours"), reader_of("orders")});
+  CHECK(the.target.stored == std::set<grant>{reader_of("ours"), reader_of("orders")});
 
   the.source.entries.clear();
   the.round();
-  CHECK(the.target.stored == std::set{reader_of("ours")});
+  CHECK(the.target.stored == std::set<grant>{reader_of("ours")});
   CHECK(the.target.now.table.marks_of("old").empty());
 }
 
-TEST_CASE("catalog_course: an ACL has its mark before it is added") {
+TEST_CASE("catalog_task: an ACL has its mark before it is added") {
   catalog_story the;
   the.source.entries = {reader_of("orders")};
   the.target.refuses_acls = true;
@@ -283,7 +300,7 @@ TEST_CASE("catalog_course: an ACL has its mark before it is added") {
   CHECK(the.target.now.table.marks_of("old").size() == 1);
 }
 
-TEST_CASE("catalog_course: ACLs stop following when all topics are own") {
+TEST_CASE("catalog_task: ACLs stop following when all topics are own") {
   catalog_story the;
   the.source.entries = {reader_of("orders")};
   the.round();
@@ -294,8 +311,88 @@ TEST_CASE("catalog_course: ACLs stop following when all topics are own") {
   CHECK(the.target.stored.size() == 1);
 }
 
-TEST_CASE("judge_settings: what cannot hold is named, and neutral values are dropped") {
-  const auto judged =
+TEST_CASE("catalog_task: a new topic is created only after its ACLs") {
+  catalog_story the;
+  the.round();
+  auto denial = reader_of("orders-secret");
+  denial.permission = wire::acl_permission::deny;
+  the.source.entries = {denial};
+  the.source.listed->topics.push_back({"orders-secret", "id2", {{1, 0}}});
+  the.target.refuses_acls = GENERATE(false, true);
+  the.target.clock_ns += 5 * s_in_ns; // The round of the ACLs is not due yet.
+  the.task.step();
+  CHECK(the.target.stored.contains(denial) == !the.target.refuses_acls);
+  CHECK(the.target.now.topics.contains("orders-secret") == !the.target.refuses_acls);
+}
+
+TEST_CASE("catalog_task: a lost site that returns with a topic brings only that topic's ACLs") {
+  catalog_story the;
+  the.source.entries = {reader_of("orders")};
+  the.round();
+  the.change_row(wire::mirror_state::own);
+  the.target.stored.clear();
+  auto of_group = reader_of("billing");
+  of_group.resource = wire::acl_resource::group;
+  the.source.entries = {reader_of("orders"), reader_of("*"), of_group};
+  the.source.listed->topics.push_back({"orders-new", "id2", {{1, 0}}});
+  the.round();
+  CHECK(the.target.stored == std::set<grant>{reader_of("orders-new")});
+}
+
+TEST_CASE("catalog_task: a LANCE's rules are copied from level 6 on, but make no administrator") {
+  catalog_story the;
+  const grant reads = rule_grant{"token:ann", static_cast<std::uint8_t>(right::consume), "o*s"};
+  the.source.listed->cluster = "0b9f3c52-7a41-4e8d-9c16-52d7a0e4b3f8";
+  the.source.entries = {reader_of("orders")};
+  the.source.rules = std::vector<grant>{
+      reads, rule_grant{"token:root", static_cast<std::uint8_t>(right::admin), "*"}};
+  the.target.now.formats = 5;
+  the.round();
+  CHECK(the.target.stored == std::set<grant>{reader_of("orders")});
+  the.target.now.formats = 6;
+  the.round();
+  const auto copied = the.target.stored;
+  CHECK(copied.contains(reads));
+  CHECK_FALSE(copied.contains(reader_of("orders")));
+  CHECK(std::ranges::count(copied, "User:root", grantee_of) > 0);
+  CHECK(std::ranges::none_of(copied, makes_administrator));
+
+  the.source.rules = tl::unexpected{wire::mirror_error{mirror_cause::refused_by_source, "no LWP"}};
+  CHECK(the.round().error.is_set());
+  CHECK(the.target.stored == copied);
+}
+
+TEST_CASE("catalog_task: a copy that begins after its source gets a blocking note") {
+  catalog_story the;
+  the.round();
+  the.target.start = 40;
+  CHECK(the.round().notes.at(0).blocks);
+  the.source.start = 40;
+  CHECK(the.round().notes.empty());
+}
+
+TEST_CASE("select_settings: an old source's one limit for timestamps holds in both directions") {
+  using settings = wire::topic_settings;
+  const std::string both = "message.timestamp.difference.max.ms";
+  const std::string after = "message.timestamp.after.max.ms";
+  const std::string before = "message.timestamp.before.max.ms";
+  const std::string none = "9223372036854775807";
+  CHECK(select_settings({{both, "5"}}, 1).kept == settings{{after, "5"}, {before, "5"}});
+  CHECK(select_settings({{after, "7"}, {before, none}, {both, "5"}}, 1).kept ==
+        settings{{after, "7"}, {before, "5"}});
+  CHECK(select_settings({{after, "3600000"}, {before, none}}, 1).kept.empty());
+}
+
+TEST_CASE("select_settings: the source's kept groups are added to those here") {
+  selected_settings chosen;
+  add_kept_groups(chosen, {{"keep.for.groups", "a"}}, {"a", "b"});
+  CHECK(chosen.kept.empty());
+  add_kept_groups(chosen, {{"keep.for.groups", "a,c"}}, {"a", "b"});
+  CHECK(chosen.kept == wire::topic_settings{{"keep.for.groups", "a,b,c"}});
+}
+
+TEST_CASE("select_settings: what cannot hold is named, and neutral values are dropped") {
+  const auto chosen =
       select_settings({{"cleanup.policy", ""},
                        {"confluent.tier", "on"},
                        {"leader.replication.throttled.replicas", ""},
@@ -306,18 +403,20 @@ TEST_CASE("judge_settings: what cannot hold is named, and neutral values are dro
                        {"retention.ms", "604800000"},
                        {"segment.ms", "soon"}},
                       3);
-  CHECK(judged.kept ==
-        wire::topic_settings{{"cleanup.policy", "[]"}, {"retention.ms", "604800000"}});
+  CHECK(chosen.kept ==
+        wire::topic_settings{{"cleanup.policy", "[]"},
+                             {"message.timestamp.after.max.ms", "9223372036854775807"},
+                             {"retention.ms", "604800000"}});
   std::vector<std::string> names;
-  names.reserve(judged.left_out.size());
-  for (const auto& each : judged.left_out)
+  names.reserve(chosen.left_out.size());
+  for (const auto& each : chosen.left_out)
     names.push_back(each.substr(0, each.find('=')));
   CHECK(names == std::vector<std::string>{"confluent.tier", "max.message.bytes",
                                           "min.insync.replicas", "segment.ms"});
   CHECK(select_settings({{"min.insync.replicas", "2"}}, 3).left_out.empty());
 }
 
-TEST_CASE("judge_settings: a mirror is tiered as its source, and keeps its remote part") {
+TEST_CASE("select_settings: a mirror is tiered as its source, and keeps its remote part") {
   using settings = wire::topic_settings;
   const settings tiered{{"local.retention.ms", "5"}, {"remote.storage.enable", "true"}};
   CHECK(select_settings(tiered, 3, tiering_support::possible).kept == tiered);

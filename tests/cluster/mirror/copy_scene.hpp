@@ -8,7 +8,9 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/mirror/target_cluster.hpp"
+#include "runtime/formats.hpp"
 #include "wire/kafka/record_batch.hpp"
 
 namespace lance::cluster::mirror::copy_scene {
@@ -29,13 +31,18 @@ struct source_log {
   std::int16_t error = 0;
   bool garbles = false; ///< Each answer to a Fetch that names this log is malformed.
 
-  void write(int records) {
+  void write(int records, std::string_view value = "value") {
     wire::kafka::batch_builder builder{batches.emplace_back(),
                                        {.base_offset = end, .leader_epoch = epoch}};
     for (int i = 0; i < records; ++i)
-      builder.add(1000, std::nullopt, as_bytes(std::string_view{"value"}));
+      builder.add(1000, std::nullopt, as_bytes(value));
     REQUIRE(builder.finish());
     end += records;
+  }
+  void change_last(auto change) {
+    auto head = wire::kafka::read_batch_head(batches.back().data());
+    change(head);
+    wire::kafka::seal_batch(batches.back(), head);
   }
 };
 
@@ -48,6 +55,10 @@ class source final : public source_cluster {
                                 .operation = wire::acl_operation::all}};
   std::vector<source_transaction> ids;
   std::int32_t sequence = 0;
+  default_access without_acls = default_access::unknown;
+  bool lists_topic = true;
+  bool lists_transactions = true;
+  bool has_markers = false;
   bool is_away = false;
   mirror_cause away_cause = mirror_cause::unreachable;
   std::size_t calls = 0;
@@ -56,6 +67,8 @@ class source final : public source_cluster {
     ++calls;
     if (is_away)
       return refusal(away_cause);
+    if (!lists_topic)
+      return source_catalog{"old"};
     return source_catalog{"old", {{"orders", "", {{1, logs[0].epoch}, {1, logs[1].epoch}}}}};
   }
   call_results<wire::topic_settings> settings(std::span<const std::string> topics) override {
@@ -134,6 +147,10 @@ class source final : public source_cluster {
   call_result<std::vector<wire::acl>> acls(const wire::acl_filter&, std::int32_t) override {
     return rules;
   }
+  call_result<std::vector<grant>> grants() override {
+    return refusal(mirror_cause::refused_by_source);
+  }
+  default_access access_without_acls() override { return without_acls; }
   call_result<> create_acls(std::span<const wire::acl> added) override {
     rules.insert(rules.end(), added.begin(), added.end());
     return {};
@@ -146,9 +163,18 @@ class source final : public source_cluster {
   call_results<std::vector<source_producer>>
   producers(std::span<const source_partition> partitions) override {
     return call_results<std::vector<source_producer>>(
-        partitions.size(), std::vector<source_producer>{{77, sequence}, {88, 0}});
+        partitions.size(),
+        std::vector<source_producer>{
+            {77, sequence}, {.producer = 88, .last_sequence = 0, .has_markers = has_markers}});
   }
-  call_result<std::vector<source_transaction>> transactions() override { return ids; }
+  call_result<std::vector<source_transaction>>
+  transactions(const transaction_filter& filter) override {
+    if (!lists_transactions)
+      return refusal(mirror_cause::old_format);
+    auto listed = ids;
+    filter(listed);
+    return listed;
+  }
   call_result<> abort_transaction(const std::string& id) override {
     std::ranges::find(ids, id, &source_transaction::id)->state = "CompleteAbort";
     logs[0].open_from = -1;
@@ -156,8 +182,8 @@ class source final : public source_cluster {
   }
   call_result<std::vector<std::string>> groups() override { return {}; }
   call_results<std::uint32_t> members(std::span<const std::string>) override { return {}; }
-  call_results<std::vector<wire::mirror_offset>>
-  group_offsets(std::span<const std::string>) override {
+  call_results<std::vector<wire::mirror_offset>> group_offsets(std::span<const std::string>,
+                                                               bool) override {
     return {};
   }
   call_result<> commit(std::span<const wire::mirror_offset>) override { return {}; }
@@ -172,7 +198,7 @@ class source final : public source_cluster {
   std::array<std::int32_t, 2> fetched_epochs_{1, 1};
 };
 
-struct site_log {
+struct target_log {
   std::vector<target_batch> batches{};
   std::int64_t start = 0;
   std::int64_t end = 0;
@@ -183,9 +209,12 @@ struct site_log {
 
 class target final : public target_cluster {
  public:
-  std::array<site_log, 2> logs{};
+  std::array<target_log, 2> logs{};
   std::vector<wire::imported_transaction> imported;
-  std::vector<wire::mirror_progress> reported;
+  wire::mirror_topic_status status;
+  std::vector<std::string> kept_groups;
+  std::vector<wire::mirror_offset> committed;
+  std::vector<grant> granted;
   wire::topic_settings settings;
   std::uint64_t now_ns = s_in_ns;
   bool is_full = false;
@@ -220,7 +249,10 @@ class target final : public target_cluster {
   std::shared_ptr<const mirror_tables> tables() override {
     if (tables_ == nullptr)
       tables_ = std::make_shared<const mirror_tables>(
-          mirror_tables{table_, {{"orders", {topic_id{1}, led_logs(), settings}}}});
+          mirror_tables{table_,
+                        {{"orders", {topic_id{1}, led_logs(), settings, 1, kept_groups}}},
+                        false,
+                        runtime::migration_level});
     return tables_;
   }
   std::vector<log_id> led_logs() override { return {log_id{1}, log_id{2}}; }
@@ -228,18 +260,24 @@ class target final : public target_cluster {
   call_result<wire::mirror_updated> update(const wire::mirror_update& changes) override {
     wire::mirror_updated answer;
     for (const auto& each : changes.rows)
-      if (each.revision == row().revision + 1)
+      if (each.revision == row().revision + 1) {
+        REQUIRE(may_follow(row(), each));
         store(each);
-      else
+      } else {
         answer.refused.push_back({each.name});
+      }
     for (const auto& name : changes.asked)
       answer.standings.push_back(
           {name, row().revision, says_fetched && row().is_fetched(), nodes_know});
     return answer;
   }
   call_result<> report(const wire::mirror_report&) override { return {}; }
-  call_result<std::vector<wire::mirror_progress>> progress(const std::string&) override {
-    return reported;
+  call_result<std::vector<wire::mirror_topic_status>>
+  statuses(std::span<const std::string>) override {
+    return std::vector{status};
+  }
+  call_result<std::vector<std::string>> topic_names() override {
+    return std::vector<std::string>{"orders"};
   }
   std::vector<result<wire::mirror_log_state>>
   ask_logs(std::span<const wire::mirror_log_request> requests) override {
@@ -307,14 +345,15 @@ class target final : public target_cluster {
     return {};
   }
   call_result<std::vector<wire::mirror_offset>> group_offsets(const std::string&) override {
-    return {};
+    return committed;
   }
   call_result<> import_transactions(std::span<const wire::imported_transaction> all) override {
-    imported.assign(all.begin(), all.end());
+    imported.insert(imported.end(), all.begin(), all.end());
     return {};
   }
-  call_result<std::vector<wire::acl>> acls() override { return {}; }
-  call_result<> change_acls(std::span<const wire::acl>, std::span<const wire::acl>) override {
+  call_result<std::vector<grant>> grants() override { return granted; }
+  call_result<> change_grants(std::span<const grant> added, std::span<const grant>) override {
+    granted.insert(granted.end(), added.begin(), added.end());
     return {};
   }
 

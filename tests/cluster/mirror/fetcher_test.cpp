@@ -31,7 +31,7 @@ struct story {
   [[nodiscard]] fetched_log first() const { return task->logs().at(0); }
 };
 
-TEST_CASE("fetch_course: copies each batch once, also across a restart") {
+TEST_CASE("fetcher: copies each batch once, also across a restart") {
   story the;
   the.there.logs[0].write(3);
   the.run();
@@ -46,7 +46,7 @@ TEST_CASE("fetch_course: copies each batch once, also across a restart") {
   CHECK_FALSE(has_reached_source(true, the.first().complete_ns, the.here.now_ns));
 }
 
-TEST_CASE("fetch_course: opens no log unless the leader of the metadata agrees") {
+TEST_CASE("fetcher: opens no log unless the leader of the metadata agrees") {
   story the;
   the.here.says_fetched = false;
   the.there.logs[0].write(1);
@@ -57,7 +57,7 @@ TEST_CASE("fetch_course: opens no log unless the leader of the metadata agrees")
   CHECK(the.here.logs[0].end == 1);
 }
 
-TEST_CASE("fetch_course: a start inside a batch is no gap, and the log begins there") {
+TEST_CASE("fetcher: a start inside a batch is no gap, and the log begins there") {
   story the;
   auto& log = the.there.logs[0];
   log.end = 100;
@@ -69,7 +69,7 @@ TEST_CASE("fetch_course: a start inside a batch is no gap, and the log begins th
   CHECK(the.here.row().gaps.empty());
 }
 
-TEST_CASE("fetch_course: leaves out the batches before the link's time") {
+TEST_CASE("fetcher: leaves out the batches before the link's time") {
   story the{{.since_ms = 4}};
   the.there.logs[0].write(4);
   the.there.logs[0].write(4);
@@ -78,7 +78,7 @@ TEST_CASE("fetch_course: leaves out the batches before the link's time") {
   CHECK(the.here.logs[0].end == 8);
 }
 
-TEST_CASE("fetch_course: stores the gap when retention has overtaken the copy") {
+TEST_CASE("fetcher: stores the gap when retention has overtaken the copy") {
   story the;
   auto& log = the.there.logs[0];
   log.write(3);
@@ -96,7 +96,7 @@ TEST_CASE("fetch_course: stores the gap when retention has overtaken the copy") 
   CHECK(the.here.logs[0].end == 12);
 }
 
-TEST_CASE("fetch_course: stops a topic that the source has truncated and written again") {
+TEST_CASE("fetcher: stops a topic that the source has truncated and written again") {
   story the;
   auto& log = the.there.logs[0];
   log.write(3);
@@ -117,7 +117,7 @@ TEST_CASE("fetch_course: stops a topic that the source has truncated and written
   CHECK(the.here.logs[0].end == 6);
 }
 
-TEST_CASE("fetch_course: a wrong checksum stops the topic behind the intact batches") {
+TEST_CASE("fetcher: a wrong checksum stops the topic behind the intact batches") {
   story the;
   auto& log = the.there.logs[0];
   log.write(1);
@@ -129,7 +129,7 @@ TEST_CASE("fetch_course: a wrong checksum stops the topic behind the intact batc
   CHECK(the.task->take_events().size() == 1);
 }
 
-TEST_CASE("fetch_course: a partition whose answers are malformed stops its topic") {
+TEST_CASE("fetcher: a partition whose answers are malformed stops its topic") {
   story the;
   the.run();
   the.there.logs[1].garbles = true;
@@ -138,7 +138,7 @@ TEST_CASE("fetch_course: a partition whose answers are malformed stops its topic
   CHECK(the.here.row().error.cause == mirror_cause::bad_answer);
 }
 
-TEST_CASE("fetch_course: a source that garbles all answers only pauses the copy") {
+TEST_CASE("fetcher: a source that garbles all answers only pauses the copy") {
   story the;
   the.run();
   the.there.is_away = true;
@@ -152,7 +152,7 @@ TEST_CASE("fetch_course: a source that garbles all answers only pauses the copy"
   CHECK(the.here.logs[0].end == 3);
 }
 
-TEST_CASE("fetch_course: a gap of compaction stops only a copy that was too long behind") {
+TEST_CASE("fetcher: a gap of compaction stops only a copy that was too long behind") {
   const bool is_late = GENERATE(false, true);
   story the;
   the.here.settings = {{"cleanup.policy", "compact"}, {"delete.retention.ms", "60000"}};
@@ -172,13 +172,7 @@ TEST_CASE("fetch_course: a gap of compaction stops only a copy that was too long
   CHECK(the.here.logs[0].end == (is_late ? 1 : 7));
 }
 
-void change_head(std::vector<std::byte>& batch, auto change) {
-  auto head = wire::kafka::read_batch_head(batch.data());
-  change(head);
-  wire::kafka::seal_batch(batch, head);
-}
-
-TEST_CASE("fetch_course: a new leader knows by the last batch that a gap of compaction is young") {
+TEST_CASE("fetcher: a new leader knows by the last batch that a gap of compaction is young") {
   const bool is_young = GENERATE(false, true);
   story the;
   the.here.settings = {{"cleanup.policy", "compact"}, {"delete.retention.ms", "60000"}};
@@ -187,7 +181,7 @@ TEST_CASE("fetch_course: a new leader knows by the last batch that a gap of comp
   the.run(200);
   log.write(1);
   if (is_young)
-    change_head(log.batches.back(), [&](auto& head) { head.max_timestamp = the.here.wall_ms(); });
+    log.change_last([&](auto& head) { head.max_timestamp = the.here.wall_ms(); });
   the.run();
   the.restart();
   log.end += 5;
@@ -197,12 +191,12 @@ TEST_CASE("fetch_course: a new leader knows by the last batch that a gap of comp
         (is_young ? mirror_cause::none : mirror_cause::compaction_overtook));
 }
 
-TEST_CASE("fetch_course: replaces a marker that a LANCE source has compacted away") {
+TEST_CASE("fetcher: replaces a marker that a LANCE source has compacted away") {
   const bool has_committed = GENERATE(false, true);
   story the{{.source_cluster = "0b9f3c52-7a41-4e8d-9c16-52d7a0e4b3f8"}};
   auto& log = the.there.logs[0];
   log.write(2);
-  change_head(log.batches.back(), [](auto& head) {
+  log.change_last([](auto& head) {
     head.transactional = true;
     head.producer = 7;
     head.producer_epoch = 0;
@@ -211,7 +205,7 @@ TEST_CASE("fetch_course: replaces a marker that a LANCE source has compacted awa
   the.run();
   the.here.logs[0].unended = {{0, 7, 0}};
   if (has_committed)
-    change_head(log.batches.back(), [](auto& head) { head.leader_epoch = -1; });
+    log.change_last([](auto& head) { head.leader_epoch = -1; });
   else
     log.batches.clear();
   log.end += 1;
@@ -225,9 +219,9 @@ TEST_CASE("fetch_course: replaces a marker that a LANCE source has compacted awa
   CHECK(copied[2].bytes == log.batches.back());
 }
 
-TEST_CASE("fetch_course: stores the gap of an empty partition that a former leader has reported") {
+TEST_CASE("fetcher: stores the gap of an empty partition that a former leader has reported") {
   story the;
-  the.here.reported = {{.partition = 0, .end = 0, .complete_ms = 1}};
+  the.here.status.partitions = {{.partition = 0, .end = 0, .complete_ms = 1}};
   auto& log = the.there.logs[0];
   log.start = log.end = 10;
   log.write(1);
@@ -236,7 +230,7 @@ TEST_CASE("fetch_course: stores the gap of an empty partition that a former lead
   CHECK(the.here.logs[0].end == 11);
 }
 
-TEST_CASE("fetch_course: a partition that fails does not hold up another one") {
+TEST_CASE("fetcher: a partition that fails does not hold up another one") {
   story the;
   the.there.logs[0].error = 29;
   the.there.logs[1].write(2);
@@ -245,7 +239,7 @@ TEST_CASE("fetch_course: a partition that fails does not hold up another one") {
   CHECK(the.here.logs[1].end == 2);
 }
 
-TEST_CASE("fetch_course: pauses while the disk is short") {
+TEST_CASE("fetcher: pauses while the disk is short") {
   story the;
   the.run();
   the.here.is_full = true;
@@ -259,7 +253,7 @@ TEST_CASE("fetch_course: pauses while the disk is short") {
   CHECK(the.here.logs[0].end == 1);
 }
 
-TEST_CASE("fetch_course: waits until the rate has paid for the previous answer") {
+TEST_CASE("fetcher: waits until the rate has paid for the previous answer") {
   story the{{.rate = 10}};
   the.there.logs[0].write(5); // The batch has 121 bytes.
   the.run();
@@ -268,6 +262,95 @@ TEST_CASE("fetch_course: waits until the rate has paid for the previous answer")
   CHECK(the.here.logs[0].end == 5);
   the.run();
   CHECK(the.here.logs[0].end == 6);
+}
+
+TEST_CASE("fetcher: the link's time spares a compacted topic") {
+  story the{{.since_ms = 4}};
+  the.here.settings = {{"cleanup.policy", GENERATE("compact", "compact,delete")}};
+  the.there.logs[0].write(4);
+  the.there.logs[0].write(4);
+  the.run();
+  CHECK(the.here.logs[0].start == 0);
+  CHECK(the.here.logs[0].batches.at(0).bytes == the.there.logs[0].batches[0]);
+}
+
+TEST_CASE("fetcher: without topic ids the last batch shows that a topic was created again") {
+  story the;
+  auto& log = the.there.logs[0];
+  log.write(3);
+  the.run();
+  if (GENERATE(false, true)) {
+    the.restart();
+  } else {
+    log.error = 3; // UNKNOWN_TOPIC_OR_PARTITION
+    the.run(1);
+  }
+  const bool differs = GENERATE(false, true);
+  log = {};
+  log.write(3, differs ? "other" : "value");
+  log.write(2);
+  the.run();
+  CHECK(the.here.row().error.cause == (differs ? mirror_cause::recreated : mirror_cause::none));
+  CHECK(the.here.logs[0].end == (differs ? 3 : 5));
+}
+
+TEST_CASE("fetcher: a last batch that the source has cleaned up is no sign of a new topic") {
+  story the;
+  the.here.settings = {{"cleanup.policy", "compact,delete"}};
+  auto& log = the.there.logs[0];
+  log.write(3);
+  the.run();
+  the.restart();
+  log = {};
+  SECTION("retention has deleted it") {
+    log.start = 3;
+  }
+  SECTION("compaction has left one record") {
+    log.write(1);
+    log.change_last([](auto& head) { head.last_offset_delta = 2; });
+  }
+  log.end = 3;
+  const auto restarted_ns = the.here.now_ns;
+  the.run();
+  CHECK(has_reached_source(the.first().is_fetching, the.first().complete_ns, restarted_ns));
+  log.write(2);
+  the.run();
+  CHECK(the.here.row().state == mirror_state::following);
+  CHECK(the.here.logs[0].end == 5);
+}
+
+TEST_CASE("fetcher: keeps what a group of --keep-for has not read, unless the disk is short") {
+  story the;
+  the.here.kept_groups = {"audit", "billing"};
+  the.here.committed = {{"billing", "orders", 0, 9}, {"other", "orders", 0, 1}};
+  the.there.logs[0].write(10);
+  the.run();
+  the.there.logs[0].start = 8;
+  the.run();
+  CHECK(the.here.logs[0].start == 0);
+  the.here.committed.push_back({"audit", "orders", 0, 4});
+  the.run(15);
+  CHECK(the.here.logs[0].start == 4);
+  the.here.is_full = true;
+  the.run(1);
+  the.there.logs[0].start = 9;
+  the.run();
+  CHECK(the.here.logs[0].start == 9);
+}
+
+TEST_CASE("fetcher: a topic that stops keeps forwarding") {
+  story the;
+  auto row = the.here.row();
+  ++row.revision;
+  row.state = GENERATE(mirror_state::following, mirror_state::forwarding);
+  row.earlier = mirror_state::forwarding;
+  the.here.store(row);
+  the.there.logs[0].write(3);
+  the.run();
+  the.there.logs[0] = {.epoch = 2};
+  the.run();
+  REQUIRE(the.here.row().state == mirror_state::stopped);
+  CHECK(the.here.row().forwards() == row.forwards());
 }
 
 } // namespace lance::cluster::mirror::fetch_stories

@@ -2,9 +2,12 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/mirror/access_state.hpp"
+#include "cluster/mirror/mirror_rules.hpp"
 #include "cluster/mirror/mirrors_reports.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/mirror/mirrors_shapes.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::cluster::mirror::table_story {
 
@@ -17,6 +20,7 @@ struct linked_tables {
   mirrors table;
   metadata topics;
   topology places;
+  std::uint32_t formats = runtime::migration_level;
 
   linked_tables() {
     REQUIRE(ask({verb::create, {.name = "old", .from = {"kafka:9092"}, .topics = {"orders*"}}}) ==
@@ -31,7 +35,7 @@ struct linked_tables {
   }
   /// This function and the next three return the refusal, or an empty text.
   std::string ask(const wire::change_mirror_request& asked) {
-    const auto planned = table.plan_change(asked, topics, 1'000);
+    const auto planned = table.plan_change(asked, topics, 1'000, formats);
     if (!planned)
       return planned.error().sentence;
     apply_all(planned->entries);
@@ -43,7 +47,7 @@ struct linked_tables {
   std::string update(wire::mirror_update asked) {
     asked.link = "old";
     std::vector<wire::mirror_note> refused;
-    const auto planned = table.plan_update(asked, topics, refused);
+    const auto planned = table.plan_update(asked, topics, refused, formats);
     if (!planned)
       return planned.error().sentence;
     apply_all(*planned);
@@ -68,6 +72,21 @@ struct linked_tables {
   void take_over() {
     REQUIRE(order(verb::failover) == "");
     REQUIRE(write(moved(state::own, step::none, 2)) == "");
+  }
+  void cut_over() {
+    REQUIRE(order(verb::cutover) == "");
+    for (const auto at : {step::quieting, step::stopping})
+      REQUIRE(write(moved(state::sealing, at)) == "");
+    REQUIRE(write(moved(state::own, step::none, 2)) == "");
+  }
+  void stop() {
+    REQUIRE(write(stopped_row(moved(row().state, step::none), {wire::mirror_cause::truncated})) ==
+            "");
+  }
+  void change_link(const auto& edit) {
+    auto link = *table.find_link("old");
+    edit(link);
+    REQUIRE(ask({verb::set, link}) == "");
   }
   void delete_topic() {
     REQUIRE(topics.apply(topics.plan_delete(topics.find("orders")->id).value()).has_value());
@@ -102,7 +121,7 @@ TEST_CASE_METHOD(linked_tables, "mirrors: no two links select the same consumer 
     REQUIRE(ask({verb::set, link}) == "");
     const wire::mirror_link other{
         .name = "b", .from = {"kafka:9092"}, .topics = {"*"}, .groups = groups};
-    const auto planned = table.plan_change({verb::create, other}, topics, 1'000);
+    const auto planned = table.plan_change({verb::create, other}, topics, 1'000, formats);
     return planned ? std::string{} : planned.error().sentence;
   };
   CHECK_THAT(refusal({"*"}, {"h"}), Catch::Contains("'h' overlaps '*' of the link old"));
@@ -130,13 +149,14 @@ TEST_CASE_METHOD(linked_tables, "mirrors: a topic becomes own only from stopping
   CHECK(order(verb::cutover) == "");
   CHECK(row().revision == revision);
   CHECK_THAT(write(moved(state::own, step::none, 2)), Catch::Contains("cannot go"));
+  REQUIRE(write(moved(state::sealing, step::quieting)) == "");
   REQUIRE(write(moved(state::sealing, step::stopping)) == "");
   CHECK_THAT(write(moved(state::own, step::none, 1)), Catch::Contains("its fork"));
   CHECK(write(moved(state::own, step::none, 2)) == "");
   CHECK_THAT(write(moved(state::following, step::none)), Catch::Contains("cannot go"));
 }
 
-TEST_CASE_METHOD(linked_tables, "mirrors: a fail-over overtakes a course, and cannot be undone") {
+TEST_CASE_METHOD(linked_tables, "mirrors: a fail-over overtakes a task, and cannot be undone") {
   REQUIRE(order(verb::cutover) == "");
   const auto outdated = moved(state::sealing, step::fencing);
   REQUIRE(order(verb::failover) == "");
@@ -151,9 +171,9 @@ TEST_CASE_METHOD(linked_tables, "mirrors: a verb changes all selected topics or 
   REQUIRE(shape({"orders.b"}));
   REQUIRE(write(moved(state::stopped, step::none)) == "");
   CHECK_THAT(order(verb::cutover, "*"), Catch::Contains("topic orders is stopped"));
-  CHECK(table.find_topic("orders.b")->state == state::following);
+  CHECK(table.find_topic("orders.b")->step == step::none);
   CHECK(ask({verb::cutover, {"old"}, {"*", "!orders"}}) == "");
-  CHECK(table.find_topic("orders.b")->state == state::sealing);
+  CHECK(table.find_topic("orders.b")->prepares_cutover());
   CHECK_THAT(order(verb::cutover, "x*"), Catch::Contains("has no topic"));
 }
 
@@ -278,7 +298,13 @@ TEST_CASE_METHOD(linked_tables, "mirrors: a new cluster ends all that would chan
   SECTION("forwarding") {
     REQUIRE(order(verb::forward) == "");
   }
+  SECTION("a stopped topic that forwards") {
+    REQUIRE(order(verb::forward) == "");
+    stop();
+    expected = state::stopped;
+  }
   SECTION("a cut-over") {
+    formats = GENERATE(5U, 6U);
     REQUIRE(order(verb::forward) == "");
     REQUIRE(order(verb::cutover) == "");
   }
@@ -295,7 +321,120 @@ TEST_CASE_METHOD(linked_tables, "mirrors: a new cluster ends all that would chan
   CHECK(row().state == expected);
   CHECK(row().step == step::none);
   CHECK_FALSE(row().order.fence);
+  CHECK_FALSE(row().forwards());
   CHECK(plan_reading_only(table).empty());
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: a cut-over is prepared only from level 6 on") {
+  formats = GENERATE(5U, 6U);
+  REQUIRE(order(verb::forward) == "");
+  REQUIRE(order(verb::cutover) == "");
+  CHECK(row().step == step::quieting);
+  CHECK(row().state == (formats == 5 ? state::sealing : state::forwarding));
+  CHECK(pauses_writes(table.find_topic("orders")) == (formats == 5));
+  CHECK(order(verb::follow) != "");
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: level 5 stores no mark that 0.5.0 cannot read") {
+  formats = GENERATE(5U, 6U);
+  change_link([](auto& link) { link.groups = {"*"}; });
+  take_over();
+  REQUIRE(write({.name = "orders.new", .revision = 1}) == "");
+  CHECK(table.marks_of("old").empty() == (formats == 5));
+  CHECK(table.has_mark("old", {wire::mirror_mark_kind::offsets_pending, "orders.new"}) ==
+        (formats == 6));
+}
+
+TEST_CASE_METHOD(linked_tables, "mirrors: forwarding outlasts a stop unless the operator ends it") {
+  REQUIRE(order(verb::forward) == "");
+  stop();
+  CHECK(route_write(table.find_topic("orders"), true) == write_route::forward);
+  const bool ends = GENERATE(false, true);
+  if (ends)
+    REQUIRE(order(verb::follow) == "");
+  CHECK(row().error.cause == wire::mirror_cause::truncated);
+  REQUIRE(order(verb::recopy) == "");
+  CHECK(row().forwards() == !ends);
+}
+
+TEST_CASE_METHOD(linked_tables, "access state: only the operator lets rights follow again") {
+  CHECK(access_follows(table, "old"));
+  const bool fails_over = GENERATE(false, true);
+  formats = GENERATE(5U, 6U); // Version 0.5.0 may have stored the fork.
+  if (fails_over)
+    take_over();
+  else
+    cut_over();
+  formats = 6;
+  CHECK_FALSE(access_follows(table, "old"));
+  bool resumes = false;
+  SECTION("another change of the link") {
+    change_link([](auto& link) { link.topics.emplace_back("!orders.tmp"); });
+  }
+  SECTION("a wider link") {
+    change_link([](auto& link) { link.topics.emplace_back("payments"); });
+    resumes = !fails_over;
+  }
+  SECTION("a return") {
+    REQUIRE(order(verb::give_back) == "");
+    REQUIRE(write(moved(state::returning, step::holding, 2)) == "");
+    REQUIRE(write(moved(state::forwarding, step::none)) == "");
+    resumes = !fails_over;
+  }
+  SECTION("the option is switched on") {
+    change_link([](auto& link) { link.acls = true; });
+    resumes = true;
+  }
+  CHECK(access_would_follow(table, "old") == resumes);
+  REQUIRE(write({.name = "orders.new", .revision = 1}) == "");
+  CHECK(access_follows(table, "old") == resumes);
+}
+
+TEST_CASE_METHOD(linked_tables, "access state: a recopy resumes it until the next fail-over") {
+  take_over();
+  delete_topic();
+  REQUIRE(order(verb::recopy) == "");
+  REQUIRE(write(moved(state::stopped, step::replacing)) == "");
+  REQUIRE(write(moved(state::following, step::restoring)) == "");
+  REQUIRE(shape({"orders", 2}));
+  REQUIRE(write(moved(state::following, step::none)) == "");
+  CHECK(access_follows(table, "old"));
+  take_over();
+  REQUIRE(write({.name = "orders.new", .revision = 1}) == "");
+  CHECK_FALSE(access_follows(table, "old"));
+}
+
+TEST_CASE_METHOD(linked_tables, "access state: it stays ended when the own topics are deleted") {
+  take_over();
+  delete_topic();
+  REQUIRE(write({.name = "orders.new", .revision = 1}) == "");
+  CHECK_FALSE(access_follows(table, "old"));
+}
+
+TEST_CASE_METHOD(linked_tables, "mirror reports: a write is direct if no node has forwarded it") {
+  REQUIRE(order(verb::forward) == "");
+  mirror_reports reports;
+  const auto fetch = [&](std::uint64_t second, std::int64_t end) {
+    reports.take({"old", node_id{1}, {{"orders", row().revision, 0, {{0, end, end}}}}}, table,
+                 topics, second * s_in_ns);
+    return reports.status_of(row(), topics, true, second * s_in_ns,
+                             static_cast<std::int64_t>(second) * 1'000);
+  };
+  const auto forward = [&](std::uint64_t second, const wire::mirror_forwarding& outcome) {
+    reports.take({.link = "old", .node = node_id{2}, .additions = {{.forwarding = {outcome}}}},
+                 table, topics, second * s_in_ns);
+  };
+  forward(1, {"orders"});
+  fetch(1, 10);
+  fetch(2, 15);
+  CHECK(fetch(4, 15).direct_write_ms == 0);
+  const auto forwarded_end = GENERATE(14, 15);
+  forward(4, {"orders", {wire::mirror_cause::not_authorized}, {{0, 10, forwarded_end}}});
+  const auto status = fetch(5, 15);
+  CHECK(status.observed_ms == 1'000);
+  CHECK(status.direct_write_ms == (forwarded_end == 14 ? 2'000 : 0));
+  CHECK(status.error.cause == wire::mirror_cause::not_authorized);
+  CHECK_FALSE(fetch(20, 15).error.is_set());
 }
 
 } // namespace lance::cluster::mirror::table_story

@@ -45,8 +45,8 @@ TEST_CASE_METHOD(returning_sides, "return: each record gets its offset once") {
   near.log.add(batch_with({"d", "e"}, head_of_producer(7, 0)));
   near.log.add(batch_with({"f"}));
   near.log.add(batch_with({"g"}));
-  near.groups["billing"] = {{.own = true}, 6};
-  near.groups["copy"] = {{.copied = true}, 1};
+  near.commit("billing", 6);
+  near.apply(offsets_copied{"copy", {.copied = true}, false, {near.position("orders", 1)}});
   far.lost_answers = GENERATE(0, 1, 3);
   order_return();
   lead(GENERATE(1U, 3U));
@@ -119,9 +119,9 @@ TEST_CASE_METHOD(returning_sides, "return: renumbering translates offsets, and r
   near.log.add(batch_with({"aborted"}, head_of_producer(7, 2, true)), true);
   near.log.add(marker_of(7, false));
   near.log.add(batch_with({"f"}));
-  near.groups["inside"] = {{.own = true}, 4};
-  near.groups["marker"] = {{.own = true}, 6};
-  near.groups["end"] = {{.own = true}, 9};
+  near.commit("inside", 4);
+  near.commit("marker", 6);
+  near.commit("end", 9);
   far.lost_answers = 1;
   order_return(true);
   lead(1);
@@ -131,24 +131,24 @@ TEST_CASE_METHOD(returning_sides, "return: renumbering translates offsets, and r
   REQUIRE(near.row().step == wire::mirror_step::restoring);
   CHECK(near.row().epoch_base == 2 * wire::mirror_epoch_margin);
   CHECK(near.row().partitions.at(0).parted == 3);
-  CHECK(near.groups["end"].offset == 0);
-  CHECK(group_waits(near.known.table, "end", near.groups["end"].origin, group_access::commit));
+  CHECK(near.offset_of("end") == 0);
+  CHECK(group_waits(near.known.table, "end", near.groups.origin_of("end"), group_access::commit));
 
   near.log = far.log;
   lead(3);
   CHECK(near.row().step == wire::mirror_step::none);
   CHECK(near.row().state == wire::mirror_state::forwarding);
-  CHECK(near.groups["inside"].offset == 5);
-  CHECK(near.groups["marker"].offset == 6);
-  CHECK(near.groups["end"].offset == 7);
+  CHECK(near.offset_of("inside") == 5);
+  CHECK(near.offset_of("marker") == 6);
+  CHECK(near.offset_of("end") == 7);
   CHECK_FALSE(
-      group_waits(near.known.table, "end", near.groups["end"].origin, group_access::commit));
+      group_waits(near.known.table, "end", near.groups.origin_of("end"), group_access::commit));
 }
 
 TEST_CASE_METHOD(sides, "recopy: lowers own groups to where the logs part") {
   const bool recreated = GENERATE(false, true);
   far.uuid = recreated ? "second" : "first";
-  near.groups["billing"] = {{.own = true}, 3};
+  near.commit("billing", 3);
   near.change_row([](wire::mirror_topic& row) {
     row.state = wire::mirror_state::stopped;
     row.step = wire::mirror_step::saving;
@@ -165,11 +165,11 @@ TEST_CASE_METHOD(sides, "recopy: lowers own groups to where the logs part") {
   CHECK(near.row().state == wire::mirror_state::following);
   CHECK(near.row().step == wire::mirror_step::none);
   CHECK(near.row().uuid == far.uuid);
-  CHECK(near.groups["billing"].offset == (recreated ? 0 : 2));
+  CHECK(near.offset_of("billing") == (recreated ? 0 : 2));
 }
 
 TEST_CASE_METHOD(sides, "recopy: ends if the source's topic gets a new id meanwhile") {
-  near.groups["billing"] = {{.own = true}, 3};
+  near.commit("billing", 3);
   near.change_row([](wire::mirror_topic& row) {
     row.state = wire::mirror_state::stopped;
     row.step = wire::mirror_step::saving;
@@ -180,8 +180,24 @@ TEST_CASE_METHOD(sides, "recopy: ends if the source's topic gets a new id meanwh
   far.uuid = "second";
   near.run(task, 3);
   CHECK(near.row().step == wire::mirror_step::none);
-  CHECK_FALSE(group_waits(near.known.table, "billing", near.groups["billing"].origin,
+  CHECK_FALSE(group_waits(near.known.table, "billing", near.groups.origin_of("billing"),
                           group_access::commit));
+}
+
+TEST_CASE_METHOD(sides, "recopy: a topic that forwards does so in each step, and afterwards") {
+  near.commit("billing", 3);
+  near.change_row([](wire::mirror_topic& row) {
+    row.state = wire::mirror_state::stopped;
+    row.step = wire::mirror_step::saving;
+    row.earlier = wire::mirror_state::forwarding;
+  });
+  return_task task{"old", far, near};
+  for (int steps = 0; steps < 100 && near.row().step != wire::mirror_step::none; ++steps) {
+    REQUIRE(near.row().forwards());
+    near.now_ns = std::max(near.now_ns, task.step());
+    near.log = far.log;
+  }
+  CHECK(near.row().state == wire::mirror_state::forwarding);
 }
 
 TEST_CASE_METHOD(sides, "missing: has what the source committed and this side lacks") {

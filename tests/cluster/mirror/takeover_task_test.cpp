@@ -17,7 +17,7 @@ using wire::mirror_step;
 struct story {
   copy_scene::source there;
   copy_scene::target here;
-  fetcher fetcher{"old", there, here, {}};
+  fetcher copier{"old", there, here, {}};
   takeover_task task{"old", there, here};
 
   story() {
@@ -37,14 +37,14 @@ struct story {
       std::uint64_t seconds, const std::function<void()>& each_step = [] {}) {
     for (auto steps = seconds * 10; steps > 0; --steps) {
       each_step();
-      fetcher.step(0);
+      copier.step(0);
       (void)task.step();
       here.now_ns += 100 * ms_in_ns;
     }
   }
 };
 
-TEST_CASE("takeover_course: a cut-over fences, imports the outcomes, and stores the forks") {
+TEST_CASE("takeover_task: a cut-over fences, imports the outcomes, and stores the forks") {
   story the;
   the.there.ids = {{"sink", "CompleteCommit", 5, 2}};
   the.order({});
@@ -63,7 +63,7 @@ TEST_CASE("takeover_course: a cut-over fences, imports the outcomes, and stores 
   CHECK(the.task.excess().at(0).beyond_fork == 4);
 }
 
-TEST_CASE("takeover_course: a cut-over reads the tails of all partitions in one call") {
+TEST_CASE("takeover_task: a cut-over reads the tails of all partitions in one call") {
   story the;
   the.there.logs[1].write(2);
   the.run(2);
@@ -74,7 +74,7 @@ TEST_CASE("takeover_course: a cut-over reads the tails of all partitions in one 
   CHECK(the.here.heads_asked == std::vector<std::size_t>{2});
 }
 
-TEST_CASE("takeover_course: the fork raises a base that the source's epochs have passed") {
+TEST_CASE("takeover_task: the fork raises a base that the source's epochs have passed") {
   story the;
   auto row = the.here.row();
   ++row.revision;
@@ -87,7 +87,7 @@ TEST_CASE("takeover_course: the fork raises a base that the source's epochs have
   CHECK(the.here.row().first_epoch_base == the.here.row().epoch_base);
 }
 
-TEST_CASE("takeover_course: a cut-over aborts no transaction whose marker the source has removed") {
+TEST_CASE("takeover_task: a cut-over aborts no transaction whose marker the source has removed") {
   story the;
   the.here.logs[0].unended = {{0, 7, 1}};
   the.order({});
@@ -96,7 +96,7 @@ TEST_CASE("takeover_course: a cut-over aborts no transaction whose marker the so
   CHECK(the.here.row().error.cause == mirror_cause::compaction_overtook);
 }
 
-TEST_CASE("takeover_course: a fence that is lifted after the cut-over is created again") {
+TEST_CASE("takeover_task: a fence that is lifted after the cut-over is created again") {
   story the;
   the.order({});
   the.run(5);
@@ -111,7 +111,7 @@ TEST_CASE("takeover_course: a fence that is lifted after the cut-over is created
   CHECK(the.there.is_fenced() == fences);
 }
 
-TEST_CASE("takeover_course: a truncation right behind a return stops the topic") {
+TEST_CASE("takeover_task: a truncation right behind a return stops the topic") {
   copy_scene::source there;
   copy_scene::target here;
   there.logs[0].write(3);
@@ -125,16 +125,16 @@ TEST_CASE("takeover_course: a truncation right behind a return stops the topic")
     there.logs[0] = {};
   there.logs[0].epoch = 2;
   there.logs[0].write(5);
-  fetcher fetcher{"old", there, here, {}};
+  fetcher copier{"old", there, here, {}};
   for (int steps = 0; steps < 50; ++steps) {
-    fetcher.step(0);
+    copier.step(0);
     here.now_ns += 100 * ms_in_ns;
   }
   CHECK(here.row().error.cause == (truncates ? mirror_cause::truncated : mirror_cause::none));
   CHECK(here.logs[0].end == (truncates ? 3 : 8));
 }
 
-TEST_CASE("takeover_course: names the producer that still writes, and creates no fence") {
+TEST_CASE("takeover_task: names the producer that still writes, and creates no fence") {
   story the;
   the.order({.timeout_ms = 3000});
   the.run(4, [&] {
@@ -148,7 +148,7 @@ TEST_CASE("takeover_course: names the producer that still writes, and creates no
   CHECK_FALSE(the.there.is_fenced());
 }
 
-TEST_CASE("takeover_course: waits until no node forwards, even with force") {
+TEST_CASE("takeover_task: waits until no node forwards, even with force") {
   story the;
   the.here.nodes_know = false;
   the.order({.force = true});
@@ -156,7 +156,7 @@ TEST_CASE("takeover_course: waits until no node forwards, even with force") {
   CHECK(the.here.row().step == mirror_step::quieting);
 }
 
-TEST_CASE("takeover_course: refuses a fence that would lock out the readers") {
+TEST_CASE("takeover_task: refuses a fence that would lock out the readers") {
   story the;
   the.there.rules.clear();
   the.order({});
@@ -170,7 +170,7 @@ TEST_CASE("takeover_course: refuses a fence that would lock out the readers") {
   CHECK(the.there.rules.empty());
 }
 
-TEST_CASE("takeover_course: an open transaction undoes the cut-over unless it is named") {
+TEST_CASE("takeover_task: an open transaction undoes the cut-over unless it is named") {
   story the;
   the.there.logs[0].open_from = 1;
   the.there.ids = {{"sink", "Ongoing", 5, 2, 1000, {"orders"}}};
@@ -187,7 +187,7 @@ TEST_CASE("takeover_course: an open transaction undoes the cut-over unless it is
   CHECK_FALSE(the.here.imported.at(0).committed);
 }
 
-TEST_CASE("takeover_course: does not take a stalled watermark for the end") {
+TEST_CASE("takeover_task: does not take a stalled watermark for the end") {
   story the;
   the.there.logs[0].end = 5;
   the.there.logs[0].unreplicated = 2;
@@ -196,10 +196,10 @@ TEST_CASE("takeover_course: does not take a stalled watermark for the end") {
   CHECK(the.here.row().step == mirror_step::draining);
 }
 
-TEST_CASE("takeover_course: a fail-over asks no source, and fences it when it is back") {
+TEST_CASE("takeover_task: a fail-over asks no source, and fences it when it is back") {
   story the;
   the.there.is_away = true;
-  the.here.reported = {{.partition = 0, .end = 3, .source_end = 9, .complete_ms = 1234}};
+  the.here.status.partitions = {{.partition = 0, .end = 3, .source_end = 9, .complete_ms = 1234}};
   the.order({.failover = true});
   const auto calls = the.there.calls;
   (void)the.task.step();
@@ -215,6 +215,62 @@ TEST_CASE("takeover_course: a fail-over asks no source, and fences it when it is
   the.run(6);
   CHECK(the.there.is_fenced());
   CHECK(the.here.row().fenced);
+}
+
+TEST_CASE("takeover_task: a prepared cut-over imports only new outcomes while producers wait") {
+  story the;
+  the.there.ids = {{"idle", "CompleteCommit", 4, 0}, {"sink", "CompleteCommit", 5, 2}};
+  the.here.status.partitions = {{.end = 3}, {.end = 0}};
+  auto row = the.here.row();
+  ++row.revision;
+  row.step = mirror_step::quieting;
+  row.ordered_ms = the.here.wall_ms();
+  the.here.store(row);
+  the.run(20, [&] {
+    if (the.here.row().state == mirror_state::sealing)
+      the.there.ids[1].epoch = 3;
+  });
+  CHECK(the.here.row().state == mirror_state::own);
+  REQUIRE(the.here.imported.size() == 3);
+  CHECK(the.here.imported.back().epoch == 3);
+}
+
+TEST_CASE("takeover_task: a source that denies by default is fenced without a first ACL") {
+  story the;
+  the.there.rules.clear();
+  the.there.without_acls = default_access::denied;
+  the.order({});
+  the.run(5);
+  CHECK(the.here.row().state == mirror_state::own);
+  CHECK(the.there.rules == std::vector{fence_of("orders")});
+}
+
+TEST_CASE("takeover_task: a source without ListTransactions needs force only for transactions") {
+  story the;
+  the.there.lists_transactions = false;
+  const bool force = GENERATE(false, true);
+  bool succeeds = force;
+  SECTION("no transactions") {
+    succeeds = true;
+  }
+  SECTION("a producer has ended one") {
+    the.there.has_markers = true;
+  }
+  SECTION("only the last batch shows one") {
+    the.there.logs[0].write(1);
+    the.there.logs[0].change_last([](auto& head) {
+      head.transactional = true;
+      head.producer = 7;
+      head.producer_epoch = 0;
+      head.first_sequence = 0;
+    });
+  }
+  the.order({.force = force});
+  the.run(5);
+  CHECK(the.here.row().state == (succeeds ? mirror_state::own : mirror_state::following));
+  CHECK(the.there.is_fenced() == succeeds);
+  if (!succeeds)
+    CHECK_THAT(the.here.row().error.detail, Contains("--force"));
 }
 
 } // namespace lance::cluster::mirror::takeover_stories

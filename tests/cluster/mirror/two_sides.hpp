@@ -1,5 +1,6 @@
 // Two clusters have one partition of `orders` each, and the link `old` between them. The tests of
-// groups, returns and forwarding set their state directly.
+// groups, returns and forwarding set their state directly. Further topics share the log of
+// `orders`.
 #pragma once
 
 #include <algorithm>
@@ -11,9 +12,11 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/groups/offset_merge.hpp"
 #include "cluster/mirror/group_gate.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/mirror/target_cluster.hpp"
+#include "runtime/formats.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/marker_batch.hpp"
 #include "wire/kafka/record_batch.hpp"
@@ -81,7 +84,9 @@ struct far_side : source_cluster {
   struct group {
     std::uint32_t members = 0;
     std::vector<wire::mirror_offset> offsets{};
+    bool in_transaction = false;
   };
+  texts topics{"orders"};
   batch_log log;
   std::string uuid = "first";
   std::vector<source_aborted> aborted;
@@ -96,14 +101,19 @@ struct far_side : source_cluster {
   call_result<source_catalog> catalog(std::span<const std::string>) override {
     if (is_away)
       return no_answer();
-    return source_catalog{"far", {{"orders", uuid, {{1, 4}}}}};
+    source_catalog listed{"far"};
+    for (const auto& name : topics)
+      listed.topics.push_back({name, uuid, {{1, 4}}});
+    return listed;
   }
   call_results<wire::topic_settings> settings(std::span<const std::string>) override {
     return {wire::topic_settings{{"max.message.bytes", "1000"}}};
   }
-  call_results<std::int64_t> offsets(std::span<const source_partition>, source_position which,
-                                     std::int64_t) override {
-    return {which == source_position::start ? 0 : log.end()};
+  call_results<std::int64_t> offsets(std::span<const source_partition> partitions,
+                                     source_position which, std::int64_t) override {
+    call_results<std::int64_t> all(partitions.size(),
+                                   which == source_position::start ? 0 : log.end());
+    return all;
   }
   call_results<source_epoch_end> epoch_ends(std::span<const source_epoch>) override {
     return {source_epoch_end{4, log.end()}};
@@ -148,20 +158,30 @@ struct far_side : source_cluster {
       counts.emplace_back(its_groups.contains(name) ? its_groups.at(name).members : 0U);
     return counts;
   }
-  call_results<std::vector<wire::mirror_offset>>
-  group_offsets(std::span<const std::string> names) override {
+  call_results<std::vector<wire::mirror_offset>> group_offsets(std::span<const std::string> names,
+                                                               bool stable) override {
     call_results<std::vector<wire::mirror_offset>> all;
     for (const auto& name : names)
-      all.emplace_back(its_groups.contains(name) ? its_groups.at(name).offsets
-                                                 : std::vector<wire::mirror_offset>{});
+      if (!its_groups.contains(name))
+        all.emplace_back();
+      else if (stable && its_groups.at(name).in_transaction)
+        all.emplace_back(no_answer());
+      else
+        all.emplace_back(its_groups.at(name).offsets);
     return all;
   }
   call_result<> commit(std::span<const wire::mirror_offset> given) override {
-    its_groups[given.front().group].offsets.assign(given.begin(), given.end());
+    auto& stored = its_groups[given.front().group].offsets;
+    for (const auto& each : given) {
+      std::erase_if(stored, [&](const auto& known) { return known.topic == each.topic; });
+      stored.push_back(each);
+    }
     return {};
   }
 
   // No task of these tests makes the remaining calls.
+  call_result<std::vector<grant>> grants() override { return no_answer(); }
+  default_access access_without_acls() override { return default_access::unknown; }
   call_results<std::uint64_t> sizes(std::span<const std::string>) override { return {}; }
   call_result<std::vector<wire::acl>> acls(const wire::acl_filter&, std::int32_t) override {
     return no_answer();
@@ -169,18 +189,16 @@ struct far_side : source_cluster {
   call_results<std::vector<source_producer>> producers(std::span<const source_partition>) override {
     return {};
   }
-  call_result<std::vector<source_transaction>> transactions() override { return no_answer(); }
+  call_result<std::vector<source_transaction>> transactions(const transaction_filter&) override {
+    return no_answer();
+  }
   call_result<> abort_transaction(const std::string&) override { return no_answer(); }
 };
 
 struct near_side final : target_cluster {
-  struct group {
-    group_origin origin{};
-    std::int64_t offset = -1;
-  };
-  mirror_tables known;
+  mirror_tables known{.formats = runtime::migration_level};
   batch_log log;
-  std::map<std::string, group> groups;
+  group_table groups;
   texts wanted;
   std::size_t changes_sent = 0;
   bool replicas_know = true;
@@ -189,13 +207,27 @@ struct near_side final : target_cluster {
   near_side() {
     REQUIRE(known.table.apply(mirror_link_kept{
         {.name = "old", .revision = 1, .from = {"far:1"}, .topics = {"orders"}, .groups = {"*"}}}));
-    REQUIRE(known.table.apply(mirror_topic_kept{{.name = "orders",
+    add_topic("orders");
+  }
+  void add_topic(const std::string& name) {
+    REQUIRE(known.table.apply(mirror_topic_kept{{.name = name,
                                                  .link = "old",
                                                  .revision = 1,
                                                  .uuid = "first",
                                                  .epoch_base = wire::mirror_epoch_margin,
                                                  .first_epoch_base = wire::mirror_epoch_margin}}));
-    known.topics["orders"] = {topic_id{1}, {log_id{1}}};
+    assign_id(name);
+  }
+  void assign_id(const std::string& name) {
+    const topic_id id{static_cast<std::uint32_t>(known.names.size() + 1)};
+    known.topics[name] = {id, {log_id{id.value}}};
+    known.names[id] = name;
+  }
+  void select_groups(texts patterns) {
+    auto link = *known.table.find_link("old");
+    ++link.revision;
+    link.groups = std::move(patterns);
+    REQUIRE(known.table.apply(mirror_link_kept{link}));
   }
   [[nodiscard]] const wire::mirror_topic& row() const { return *known.table.find_topic("orders"); }
   void change_row(const std::function<void(wire::mirror_topic&)>& edit) {
@@ -210,6 +242,56 @@ struct near_side final : target_cluster {
       next.partitions = {{.fork = log.end(), .stable = log.end()}};
     });
   }
+
+  void apply(const group_entry& entry) {
+    REQUIRE(groups.apply(decode_group(encode(entry)).value()));
+  }
+  [[nodiscard]] partition_offset position(const std::string& topic, std::int64_t offset) const {
+    return {{known.topics.at(topic).id, 0}, {}, record_number{static_cast<std::uint64_t>(offset)}};
+  }
+  void set_running(const std::string& group, bool has_member) {
+    classic_row next;
+    if (has_member)
+      next = {1, "consumer", "range", "a", true, {{.id = "a", .protocols = {{"range"}}}}};
+    REQUIRE(groups.apply(groups.plan_classic(group, next).value()));
+  }
+  void commit(const std::string& group, std::int64_t offset, const std::string& topic = "orders") {
+    if (groups.find(group) == nullptr)
+      set_running(group, false);
+    apply(group_offsets_kept{group, {position(topic, offset)}});
+  }
+  /// Returns -1 if the group has no offset in the topic.
+  [[nodiscard]] std::int64_t offset_of(const std::string& group,
+                                       const std::string& topic = "orders") const {
+    const auto* found = groups.find(group);
+    const auto record = found != nullptr ? found->record_at(position(topic, 0).at) : std::nullopt;
+    return record ? static_cast<std::int64_t>(*record) : -1;
+  }
+  [[nodiscard]] bool is_own(const std::string& group) const { return groups.origin_of(group).own; }
+  [[nodiscard]] bool awaits_offset(const std::string& group, const std::string& topic) const {
+    return awaits_copied_offset(groups, known.table, *known.table.find_topic(topic), group,
+                                position(topic, 0).at);
+  }
+  /// Does what the group's coordinator does.
+  void change_group(const wire::mirror_group_change& change, wire::mirror_groups_state& response) {
+    if (change.merges) {
+      REQUIRE(known.formats >= runtime::migration_level);
+      const auto planned = merge_offsets(groups, known, "old", change).value();
+      response.merged.push_back(planned.response);
+      if (planned.entry)
+        apply(*planned.entry);
+    } else if (auto origin = groups.origin_of(change.group); apply_group_change(origin, change)) {
+      offsets_copied entry{
+          change.group, origin, change.verb == wire::mirror_group_verb::restore, {}};
+      for (const auto& each : change.offsets)
+        entry.offsets.push_back(position(each.topic, each.offset));
+      if (const auto planned = groups.plan_copy(entry).value())
+        apply(*planned);
+    }
+    if (is_own(change.group))
+      response.own.push_back(change.group);
+  }
+
   /// Steps the task whenever it is due, for this number of seconds.
   void run(auto& task, std::uint64_t seconds) {
     for (const auto until_ns = now_ns + seconds * s_in_ns; now_ns < until_ns;)
@@ -224,6 +306,7 @@ struct near_side final : target_cluster {
     return std::make_shared<const mirror_tables>(known);
   }
   call_result<wire::mirror_updated> update(const wire::mirror_update& changes) override {
+    REQUIRE(known.table.apply(mirror_marks_changed{"old", changes.marked, changes.unmarked}));
     if (!changes.saved.empty())
       REQUIRE(known.table.apply(mirror_offsets_saved{changes.saved}));
     for (const auto& each : changes.rows) {
@@ -232,10 +315,9 @@ struct near_side final : target_cluster {
       REQUIRE(known.table.apply(mirror_topic_kept{each}));
     }
     if (!changes.replaced.empty()) {
-      known.topics["orders"] = {topic_id{2}, {log_id{2}}};
+      apply(topic_forgotten{known.topics.at("orders").id});
+      assign_id("orders");
       log = {};
-      for (auto& [name, one] : groups)
-        one.offset = -1;
     }
     return wire::mirror_updated{{}, {{"orders", row().revision, false, true, replicas_know}}};
   }
@@ -243,8 +325,8 @@ struct near_side final : target_cluster {
   ask_logs(std::span<const wire::mirror_log_request>) override {
     return {wire::mirror_log_state{.end = log.end(), .stable = log.end()}};
   }
-  std::vector<result<target_extent>> extents(std::span<const log_id>) override {
-    return {target_extent{0, log.end(), log.end()}};
+  std::vector<result<target_extent>> extents(std::span<const log_id> logs) override {
+    return {logs.size(), target_extent{0, log.end(), log.end()}};
   }
   call_result<std::vector<target_batch>> read(log_id, std::int64_t offset, std::uint32_t,
                                               bool) override {
@@ -258,31 +340,28 @@ struct near_side final : target_cluster {
   change_groups(const std::string&, std::span<const wire::mirror_group_change> changes) override {
     wire::mirror_groups_state state;
     changes_sent += changes.size();
-    for (const auto& each : changes) {
-      auto& one = groups[each.group];
-      if (apply_group_change(one.origin, each) && !each.offsets.empty())
-        one.offset = each.offsets.front().offset;
-      if (one.origin.own)
-        state.own.push_back(each.group);
-    }
-    std::erase_if(wanted, [this](const std::string& name) { return groups[name].origin.own; });
+    for (const auto& each : changes)
+      change_group(each, state);
+    std::erase_if(wanted, [this](const std::string& name) { return is_own(name); });
     state.wanted = wanted;
     return state;
   }
   call_result<std::vector<wire::mirror_offset>> group_offsets(const std::string& topic) override {
     std::vector<wire::mirror_offset> all;
-    for (const auto& [name, one] : groups)
-      if (one.offset >= 0)
-        all.push_back({name, topic, 0, one.offset});
+    for (const auto& [name, one] : groups.groups())
+      if (offset_of(name, topic) >= 0)
+        all.push_back({name, topic, 0, offset_of(name, topic)});
     return all;
   }
 
   // No task of these tests makes the remaining calls.
   [[nodiscard]] node_id self() const noexcept override { return node_id{1}; }
   std::vector<log_id> led_logs() override { return {}; }
+  call_result<texts> topic_names() override { return no_answer(); }
   bool disk_is_short() override { return false; }
   call_result<> report(const wire::mirror_report&) override { return no_answer(); }
-  call_result<std::vector<wire::mirror_progress>> progress(const std::string&) override {
+  call_result<std::vector<wire::mirror_topic_status>>
+  statuses(std::span<const std::string>) override {
     return no_answer();
   }
   void append(log_id, std::span<const mirror_frame>) override {}
@@ -290,8 +369,8 @@ struct near_side final : target_cluster {
   call_result<> import_transactions(std::span<const wire::imported_transaction>) override {
     return no_answer();
   }
-  call_result<std::vector<wire::acl>> acls() override { return no_answer(); }
-  call_result<> change_acls(std::span<const wire::acl>, std::span<const wire::acl>) override {
+  call_result<std::vector<grant>> grants() override { return no_answer(); }
+  call_result<> change_grants(std::span<const grant>, std::span<const grant>) override {
     return no_answer();
   }
 };
