@@ -4,6 +4,7 @@
 #include <map>
 
 #include "cluster/mirror/mirrors_rows.hpp"
+#include "cluster/mirror/return_task.hpp"
 #include "runtime/plant.hpp"
 
 namespace lance::sim::mirror {
@@ -25,7 +26,7 @@ clients::clients(environment& world, model_source& source, model_cluster& home)
     : world_(world), source_(source), home_(home),
       stray_ticks_(world.random.pick<std::uint64_t>({15, 60, 150, 100'000})),
       transactions_end_ms_(world.at_source == hazard::truncation ? 0 : world.in_ms(0, 30'000)),
-      fails_over_(world.one_in(3)) {
+      fails_over_(world.one_in(3)), evades_watch_(!world.one_in(4)) {
   may_lose_ = world.at_source == hazard::truncation || world.at_source == hazard::recreation;
   source.link_passes_fence = world.random.coin();
   source.groups = {{moving_group, {.members = 1}}, {idle_group, {}}};
@@ -38,7 +39,7 @@ clients::clients(environment& world, model_source& source, model_cluster& home)
   const auto backlog = world.at_source == hazard::crowd ? 250 : world.random.between(1, 12);
   for (std::uint64_t at = 0; at < backlog; ++at)
     write_at_source(0, next_batch(first_stamp_of(100 + static_cast<std::int64_t>(at))), false);
-  source.groups[idle_group].offsets[0] = source.main_logs()[0].watermark;
+  source.groups[idle_group].offsets[{main_topic, 0}] = source.main_logs()[0].watermark;
   for (std::uint32_t partition = 0; partition < partition_count; ++partition)
     producers_.push_back({first_stamp_of(partition), partition, world.in_ms(500, 15'000)});
   const bool created = home.change({wire::mirror_verb::create,
@@ -118,10 +119,9 @@ void clients::deliver_forwarded() {
     auto& from = producers_[each.producer];
     --home_.nodes[each.node].forwards;
     from.is_forwarded = false;
-    world_.count(counted::forwarded_batch);
     const auto answer = world_.fault(20)
                             ? produce_answer{error_code::request_timed_out}
-                            : source_.produce({main_topic, from.partition}, each.batch, true, true);
+                            : home_.forward(each.node, {main_topic, from.partition}, each.batch);
     if (each.batch == from.batch)
       settle(from, answer.error);
     return true;
@@ -150,9 +150,11 @@ void clients::settle(producer& from, error_code answer) {
 // These two producers stay at the source, so only the fence and the drain protect their records.
 void clients::write_without_moving() {
   const auto partition = static_cast<std::uint32_t>(world_.random.below(partition_count));
-  if (world_.has_faults && world_.one_in(stray_ticks_))
+  const bool writes = world_.has_faults &&
+                      !(evades_watch_ && home_.row() != nullptr && home_.row()->prepares_cutover());
+  if (writes && world_.one_in(stray_ticks_))
     write_at_source(partition, next_batch({}), false);
-  if (world_.has_faults && world_.now_ms < transactions_end_ms_ && world_.one_in(60)) {
+  if (writes && world_.now_ms < transactions_end_ms_ && world_.one_in(60)) {
     auto stamp = first_stamp_of(transactional_producer);
     stamp.transactional = true;
     stamp.first_sequence = transaction_sequences_[partition];
@@ -190,19 +192,18 @@ void clients::check_ledger() {
 
 void clients::consume() {
   auto& there = source_.groups[moving_group];
-  auto& here = home_.groups[moving_group];
   const auto partition = static_cast<std::uint32_t>(world_.random.below(partition_count));
   if (there.members > 0 && world_.one_in(10))
-    there.offsets[partition] = source_.main_logs()[partition].watermark;
-  if (world_.one_in(400)) // An old instance may start at the source after the group has moved.
-    there.members = here.origin.own && there.members == 0 ? 1 : 0;
-  if (!world_.one_in(here.wanted_ms == 0 ? 300 : 25))
+    there.offsets[{main_topic, partition}] = source_.main_logs()[partition].watermark;
+  if (world_.one_in(400)) { // An old instance may start at the source after the group has moved.
+    there.members = home_.groups.has_members(moving_group) && there.members == 0 ? 1 : 0;
+    there.joined_ms = world_.now_ms;
+  }
+  if (!world_.one_in(consumer_has_come_ ? 25 : 300))
     return;
-  if (cluster::mirror::group_waits(home_.table(), moving_group, here.origin,
-                                   cluster::mirror::group_access::commit))
-    here.wanted_ms = world_.now_ms;
-  else if (const auto* log = home_.log_of(partition))
-    here.offsets[partition] = log->end();
+  consumer_has_come_ = true;
+  if (const auto* log = home_.log_of(partition); home_.groups.join(moving_group) && log != nullptr)
+    home_.groups.commit(moving_group, {main_topic, partition}, log->end());
 }
 
 void clients::ask_for_end() {
@@ -311,6 +312,50 @@ bool clients::differs_by_failover() const noexcept {
   return world_.at_source == hazard::none && home_.row()->order.failover &&
          !verbs_.contains(wire::mirror_verb::give_back) &&
          !verbs_.contains(wire::mirror_verb::recopy);
+}
+
+std::set<std::uint64_t> clients::print_missing(std::uint32_t partition,
+                                               cluster::mirror::source_cluster& source,
+                                               cluster::mirror::target_cluster& target) {
+  wire::ask_mirror_request asked{wire::mirror_question::missing,
+                                 *home_.table().find_link(link_name), main_topic, partition};
+  std::set<std::uint64_t> ids;
+  for (int pages = 0; pages < 10'000; ++pages) {
+    const auto page = cluster::mirror::find_missing(asked, source, target);
+    world_.require(page.has_value(), page ? "" : "missing fails: " + page.error().detail, pages);
+    if (!page)
+      break;
+    for (byte_view left{page->batches}; !left.empty();) {
+      const auto size = static_cast<std::size_t>(head_of(left).length) + 12;
+      ids.insert(id_of(left.first(size)));
+      left = left.subspan(size);
+    }
+    if (page->next >= page->end || page->next == asked.from)
+      break;
+    asked.from = page->next;
+  }
+  return ids;
+}
+
+void clients::check_end(cluster::mirror::source_cluster& source,
+                        cluster::mirror::target_cluster& target) {
+  check_ledger();
+  if (!differs_by_failover())
+    return;
+  for (std::uint32_t partition = 0; partition < partition_count; ++partition) {
+    const auto& log = *home_.log_of(partition);
+    std::set<std::uint64_t> here;
+    for (const auto& each : log.batches())
+      if (!log.is_aborted(each))
+        here.insert(each.id);
+    const auto printed = print_missing(partition, source, target);
+    for (const auto& each : log.original().batches) {
+      const bool is_missing = each.outcome == storage::batch_outcome::committed &&
+                              each.end() <= log.original().stable() && !here.contains(each.id);
+      world_.require(each.id == 0 || printed.contains(each.id) == is_missing,
+                     "missing does not print exactly the batches that are absent", each.id);
+    }
+  }
 }
 
 } // namespace lance::sim::mirror

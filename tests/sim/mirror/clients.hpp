@@ -1,5 +1,5 @@
-// The applications and the operator of a history act in turns of one tick, and check what they are
-// told. None of their steps lets time pass.
+// This workload tests the records of one topic. Its applications and its operator act in turns of
+// one tick, and check what they are told. None of their steps lets time pass.
 #pragma once
 
 #include <optional>
@@ -7,21 +7,20 @@
 #include <vector>
 
 #include "tests/sim/mirror/model_cluster.hpp"
+#include "tests/sim/mirror/workload.hpp"
 
 namespace lance::sim::mirror {
 
-class clients {
+class clients final : public workload {
  public:
   /// Gives the source its topic, ACL, groups and backlog, and creates the link.
   clients(environment& world, model_source& source, model_cluster& home);
 
-  void tick();
+  void tick() override;
   /// Returns whether the topic is own, with no operation and no forwarded batch under way.
-  [[nodiscard]] bool has_moved() const;
-  /// Checks that each acknowledged batch is here once, unless the history excuses a loss.
-  void check_ledger();
-  /// Returns whether the last fail-over is the only cause of differences between both sides.
-  [[nodiscard]] bool differs_by_failover() const noexcept;
+  [[nodiscard]] bool has_moved() const override;
+  void check_end(cluster::mirror::source_cluster& source,
+                 cluster::mirror::target_cluster& target) override;
 
  private:
   /// An idempotent producer has one batch under way. The producer begins at the source, and moves
@@ -52,6 +51,14 @@ class clients {
   void settle(producer& from, error_code answer);
   void deliver_forwarded();
   void write_without_moving();
+  /// Checks that each acknowledged batch is here once, unless the history excuses a loss.
+  void check_ledger();
+  /// Returns whether the last fail-over is the only cause of differences between both sides.
+  [[nodiscard]] bool differs_by_failover() const noexcept;
+  /// Returns the ids of the batches that `lnc mirror missing` prints.
+  [[nodiscard]] std::set<std::uint64_t> print_missing(std::uint32_t partition,
+                                                      cluster::mirror::source_cluster& source,
+                                                      cluster::mirror::target_cluster& target);
   void consume();
   void ask_for_end();
   void check_epochs();
@@ -69,7 +76,9 @@ class clients {
   // A producer with acks=1 writes at the source once in this number of ticks.
   std::uint64_t stray_ticks_;
   std::int64_t transactions_end_ms_;
-  bool fails_over_; // A fail-over excuses losses, so most operators order one only for a stop.
+  bool fails_over_;   // A fail-over excuses losses, so most operators order one only for a stop.
+  bool evades_watch_; // Direct writes pause while a cut-over is prepared, and so meet its fence.
+  bool consumer_has_come_ = false;
   std::uint64_t last_id_ = 0;
   std::set<std::uint64_t> acknowledged_;
   std::optional<end_question> question_;

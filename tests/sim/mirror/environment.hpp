@@ -4,6 +4,7 @@
 #include <functional>
 #include <string>
 
+#include "runtime/formats.hpp"
 #include "runtime/types.hpp"
 #include "tests/sim/mirror/mirror_world.hpp"
 #include "tests/sim/random_stream.hpp"
@@ -16,6 +17,8 @@ inline constexpr const char* link_name = "old";
 inline constexpr const char* main_topic = "orders";
 inline constexpr const char* late_topic = "orders.late";
 inline constexpr std::uint32_t partition_count = 2;
+/// Two nested stalls delay the effect of a task by less than this time.
+inline constexpr std::int64_t stall_ms_max = 8'000;
 
 /// A history has one of these hazards at its source, so that the others excuse no loss.
 enum class hazard : std::uint8_t { none, compaction, retention, truncation, recreation, crowd };
@@ -47,13 +50,17 @@ class environment {
     note("broken: " + report.violation);
   }
   [[nodiscard]] bool is_broken() const noexcept { return !report.violation.empty(); }
+  [[nodiscard]] bool is_upgraded() const noexcept { return formats >= runtime::migration_level; }
 
   trace events;
   random_stream random;
   seed_report report{.counts = std::vector<std::uint64_t>(counted_names.size())};
   std::int64_t now_ms = 1'000'000; ///< The steady clock and the wall clock agree.
   bool has_faults = true;
-  std::uint64_t calmness = 1; ///< Faults are rarer by this factor.
+  bool fills_disks = true;
+  std::uint64_t calmness = 1;                      ///< Faults are rarer by this factor.
+  std::uint32_t formats = runtime::newest_formats; ///< Format level of the cluster.
+  std::int64_t upgraded_ms = 0;                    ///< Time of an upgrade within the history.
   hazard at_source = hazard::none;
   /// Each call of a task lets time pass before and after its effect. Clients, faults and other
   /// tasks may act meanwhile, so a caller holds no reference to their state across it.

@@ -12,6 +12,7 @@
 #include "cluster/mirror/takeover_task.hpp"
 #include "tests/sim/mirror/clients.hpp"
 #include "tests/sim/mirror/node_target.hpp"
+#include "tests/sim/mirror/procedures.hpp"
 #include "tests/sim/mirror/source_client.hpp"
 
 namespace lance::sim::mirror {
@@ -25,10 +26,12 @@ constexpr std::int64_t mirror_settle_ms = 180'000;
 constexpr std::int64_t never_ms = std::numeric_limits<std::int64_t>::max();
 
 /// A task runs as if on a thread of its own: while it waits in a call, the others go on.
-struct course_thread {
-  course_thread(environment& world, model_source& there, model_cluster& home, std::size_t at,
-                bool is_takeover)
+struct task_thread {
+  task_thread(environment& world, model_source& there, model_cluster& home, std::size_t at,
+              bool is_takeover)
       : node(at), source(world, there, is_alive), target(world, home, at, is_alive, is_takeover) {}
+
+  [[nodiscard]] bool is_current() const noexcept { return is_alive && ends_ms == never_ms; }
 
   std::size_t node;
   bool is_alive = true;
@@ -40,36 +43,44 @@ struct course_thread {
   std::function<void()> step;
 };
 
+template <class Task>
+concept shows_status = requires(Task task) {
+  task.refresh();
+};
+
 class mirror_history {
  public:
-  explicit mirror_history(environment& world)
-      : world_(world), source_(world), home_(world, source_), clients_(world, source_, home_) {
+  mirror_history(environment& world, bool plays_procedures)
+      : world_(world), source_(world), home_(world, source_),
+        faults_ms_(world.random.between(10'000, 40'000) * (plays_procedures ? 3 : 1)) {
+    if (plays_procedures)
+      workload_ = std::make_unique<procedures>(world, source_, home_);
+    else
+      workload_ = std::make_unique<clients>(world, source_, home_);
+    if (!world.is_upgraded() && world.random.coin())
+      upgrade_ms_ = world.in_ms(0, faults_ms_);
     world.pause = [this] { pause(); };
-    for (std::size_t node = 0; node < model_cluster::node_count; ++node)
-      start_fetcher(node);
-    start_leader_courses();
   }
 
   void run() {
-    run_until(world_.in_ms(10'000, 40'000));
+    run_until(world_.now_ms + static_cast<std::int64_t>(faults_ms_));
     world_.has_faults = false;
     world_.note("the faults end");
     const auto limit_ms = world_.now_ms + mirror_settle_ms;
     do
       run_until(world_.now_ms + 500);
-    while (!clients_.has_moved() && world_.now_ms < limit_ms && !world_.is_broken());
-    world_.require(clients_.has_moved(), "the topic does not become own", 0);
-    if (world_.is_broken())
-      return;
-    clients_.check_ledger();
-    if (clients_.differs_by_failover())
-      check_missing();
+    while (!workload_->has_moved() && world_.now_ms < limit_ms && !world_.is_broken());
+    world_.require(workload_->has_moved(), "the migration does not end", 0);
+    run_until(world_.now_ms + 10'000); // The last outage and the last transaction end.
+    task_thread asker{world_, source_, home_, home_.meta_leader, false};
+    if (!world_.is_broken())
+      workload_->check_end(asker.source, asker.target);
   }
 
  private:
-  course_thread& add_thread(std::size_t node, bool is_takeover = false) {
+  task_thread& add_thread(std::size_t node, bool is_takeover = false) {
     return *threads_.emplace_back(
-        std::make_shared<course_thread>(world_, source_, home_, node, is_takeover));
+        std::make_shared<task_thread>(world_, source_, home_, node, is_takeover));
   }
 
   // A fetcher without work sleeps, and so notices new tables and leaderships late.
@@ -89,28 +100,59 @@ class mirror_history {
     };
   }
 
-  // A thread wakes when its task is due, or when its node has new tables.
-  template <class Course>
-  std::shared_ptr<Course> start_leader_course(bool is_takeover = false) {
-    auto& thread = add_thread(home_.meta_leader, is_takeover);
-    auto task = std::make_shared<Course>(link_name, thread.source, thread.target);
+  // A thread wakes when its task is due, when its node has new tables, or for a refresh.
+  template <class Task>
+  void start_leader_task(task_status* status = nullptr) {
+    auto& thread =
+        add_thread(home_.meta_leader, std::is_same_v<Task, cluster::mirror::takeover_task>);
     thread.leads_meta = true;
-    thread.step = [this, &thread, task, due_ns = std::uint64_t{0},
+    thread.step = [this, &thread, status, due_ns = std::uint64_t{0},
+                   task = std::make_shared<Task>(link_name, thread.source, thread.target),
                    seen = std::shared_ptr<const cluster::mirror::mirror_tables>{}]() mutable {
       const auto& tables = home_.nodes[thread.node].tables;
-      if (seen == tables && world_.now_ns() < due_ns)
+      const bool refreshes =
+          status != nullptr && thread.is_current() && std::exchange(status->needs_refresh, false);
+      if (seen == tables && world_.now_ns() < due_ns && !refreshes)
         return;
       seen = tables;
+      if constexpr (shows_status<Task>)
+        if (refreshes)
+          task->refresh();
       due_ns = task->step();
+      if constexpr (shows_status<Task>)
+        if (thread.is_current())
+          task->describe(status->facts = {});
     };
-    return task;
   }
 
-  void start_leader_courses() {
-    catalog_ = start_leader_course<cluster::mirror::catalog_task>();
-    start_leader_course<cluster::mirror::group_task>();
-    start_leader_course<cluster::mirror::takeover_task>(true);
-    start_leader_course<cluster::mirror::return_task>();
+  void start_leader_tasks() {
+    home_.catalog_status = home_.group_status = {};
+    start_leader_task<cluster::mirror::catalog_task>(&home_.catalog_status);
+    start_leader_task<cluster::mirror::group_task>(&home_.group_status);
+    start_leader_task<cluster::mirror::takeover_task>();
+    start_leader_task<cluster::mirror::return_task>();
+    auto& thread = add_thread(home_.meta_leader);
+    thread.leads_meta = true;
+    thread.step = [this, &thread] {
+      if (thread.is_current())
+        workload_->run_commands(thread.source, thread.target);
+    };
+  }
+
+  // The threads end with their link, and a new link of the same name gets others.
+  void follow_link() {
+    const auto* link = home_.table().find_link(link_name);
+    const auto created_ms = link == nullptr ? 0 : link->created_ms;
+    if (std::exchange(link_created_ms_, created_ms) == created_ms)
+      return;
+    for (const auto& each : threads_)
+      each->is_alive = false;
+    if (link == nullptr)
+      return;
+    for (std::size_t node = 0; node < model_cluster::node_count; ++node)
+      if (home_.nodes[node].is_up)
+        start_fetcher(node);
+    start_leader_tasks();
   }
 
   [[nodiscard]] std::size_t running_node() {
@@ -124,7 +166,7 @@ class mirror_history {
       if (each->leads_meta)
         each->ends_ms = std::min(each->ends_ms, world_.in_ms(0, 1'500));
     home_.elect_meta(running_node());
-    start_leader_courses();
+    start_leader_tasks();
   }
 
   void kill(std::size_t node) {
@@ -132,6 +174,7 @@ class mirror_history {
     killed.is_up = false;
     killed.changes_ms = world_.in_ms(100, 8'000);
     killed.fetched.clear();
+    killed.forwarded.clear();
     world_.note("killed: node", node);
     for (const auto& each : threads_)
       each->is_alive = each->is_alive && each->node != node;
@@ -174,15 +217,18 @@ class mirror_history {
       if (home_.nodes[log.leader].is_up ? world_.fault(is_critical ? 2 : term_ticks)
                                         : world_.one_in(10))
         log.elect(running_node());
-    if (world_.one_in(200))
-      catalog_->refresh();
+    if (world_.one_in(400))
+      home_.catalog_status.needs_refresh = true;
   }
 
   void tick() {
     source_.tick(home_.row() == nullptr || !home_.row()->is_forked());
     harm();
     home_.tick();
-    clients_.tick();
+    workload_->tick();
+    follow_link();
+    if (!world_.is_upgraded() && world_.now_ms >= upgrade_ms_)
+      home_.finish_upgrade();
   }
 
   void run_until(std::int64_t end_ms) {
@@ -214,54 +260,14 @@ class mirror_history {
     }
   }
 
-  // Returns the ids of the batches that `lnc mirror missing` prints.
-  std::set<std::uint64_t> print_missing(std::uint32_t partition) {
-    course_thread asker{world_, source_, home_, home_.meta_leader, false};
-    wire::ask_mirror_request asked{wire::mirror_question::missing,
-                                   *home_.table().find_link(link_name), main_topic, partition};
-    std::set<std::uint64_t> ids;
-    for (int pages = 0; pages < 10'000; ++pages) {
-      const auto page = cluster::mirror::find_missing(asked, asker.source, asker.target);
-      world_.require(page.has_value(), page ? "" : "missing fails: " + page.error().detail, pages);
-      if (!page)
-        break;
-      for (byte_view left{page->batches}; !left.empty();) {
-        const auto size = static_cast<std::size_t>(head_of(left).length) + 12;
-        ids.insert(id_of(left.first(size)));
-        left = left.subspan(size);
-      }
-      if (page->next >= page->end || page->next == asked.from)
-        break;
-      asked.from = page->next;
-    }
-    return ids;
-  }
-
-  void check_missing() {
-    run_until(world_.now_ms + 10'000); // The last outage and the last transaction end.
-    for (std::uint32_t partition = 0; partition < partition_count; ++partition) {
-      const auto& log = *home_.log_of(partition);
-      std::set<std::uint64_t> here;
-      for (const auto& each : log.batches())
-        if (!log.is_aborted(each))
-          here.insert(each.id);
-      const auto printed = print_missing(partition);
-      for (const auto& each : log.original().batches) {
-        const bool is_missing = each.outcome == storage::batch_outcome::committed &&
-                                each.end() <= log.original().stable() && !here.contains(each.id);
-        world_.require(each.id == 0 || printed.contains(each.id) == is_missing,
-                       "missing does not print exactly the batches that are absent", each.id);
-      }
-    }
-  }
-
   environment& world_;
   model_source source_;
   model_cluster home_;
-  clients clients_;
-  std::vector<std::shared_ptr<course_thread>> threads_;
-  std::shared_ptr<cluster::mirror::catalog_task>
-      catalog_; // The task is that of the present leader.
+  std::uint64_t faults_ms_;
+  std::unique_ptr<workload> workload_;
+  std::vector<std::shared_ptr<task_thread>> threads_;
+  std::int64_t upgrade_ms_ = never_ms;
+  std::int64_t link_created_ms_ = 0;
   int stalls_ = 0;
   bool seals_ = false;
 };
@@ -272,15 +278,19 @@ seed_report run_history(std::uint64_t seed, bool print) {
   environment world{seed};
   world.events.print = print;
   world.calmness = world.random.pick<std::uint64_t>({1, 1, 3, 10});
-  world.at_source = world.random.pick<hazard>(
-      {hazard::none, hazard::none, hazard::none, hazard::compaction, hazard::compaction,
-       hazard::retention, hazard::truncation, hazard::recreation, hazard::crowd});
-  world.note("calmness, hazard", world.calmness, world.at_source);
+  if (world.one_in(3))
+    world.formats = runtime::migration_level - 1;
+  const bool plays_procedures = seed % 3 == 0;
+  if (!plays_procedures)
+    world.at_source = world.random.pick<hazard>(
+        {hazard::none, hazard::none, hazard::none, hazard::compaction, hazard::compaction,
+         hazard::retention, hazard::truncation, hazard::recreation, hazard::crowd});
+  world.note("calmness, hazard, format level", world.calmness, world.at_source, world.formats);
   using producers = storage::producer_table;
   producers::set_bytes_max(world.at_source == hazard::crowd
                                ? producers::copied_rows_kept * producers::row_bytes
                                : std::numeric_limits<std::uint64_t>::max());
-  mirror_history{world}.run();
+  mirror_history{world, plays_procedures}.run();
   world.report.hash = world.events.hash();
   world.report.events = world.events.events();
   return world.report;

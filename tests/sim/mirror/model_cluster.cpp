@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "cluster/metadata/duties.hpp"
-#include "cluster/mirror/mirrors_shapes.hpp"
+#include "cluster/mirror/mirrors_rows.hpp"
 #include "runtime/check.hpp"
 
 namespace lance::sim::mirror {
@@ -12,7 +12,6 @@ namespace {
 
 constexpr std::array<node_id, model_cluster::node_count> model_node_ids{node_id{1}, node_id{2},
                                                                         node_id{3}};
-constexpr std::int64_t wanted_lasts_ms = 5'000;
 
 // Each source corrupts answers. Any other cause of a stop needs its own hazard.
 bool explains_stop(hazard at_source, wire::mirror_cause cause) {
@@ -35,7 +34,8 @@ std::string text_of(const wire::mirror_topic& row) {
 } // namespace
 
 model_cluster::model_cluster(environment& world, model_source& source)
-    : world_(world), source_(source), reports_(world.now_ns()) {
+    : groups(world, source, *this), rights(world, source), world_(world), source_(source),
+      reports_(world.now_ns()) {
   publish();
   for (auto& node : nodes)
     node.tables = tables_;
@@ -49,6 +49,19 @@ const wire::mirror_topic* model_cluster::row_at(std::size_t node) const {
              : nullptr;
 }
 
+mirrored_log* model_cluster::log_of(const partition_name& at) {
+  const auto topic = tables_->topics.find(at.first);
+  return topic == tables_->topics.end() ? nullptr : &logs.at(topic->second.logs[at.second]);
+}
+
+std::int64_t model_cluster::greatest_end(const partition_name& at) {
+  return std::max(replaced_ends_[at], log_of(at)->end());
+}
+
+cluster::topic_facts model_cluster::facts() const {
+  return {topics_, places_, model_node_ids.front(), true, world_.formats};
+}
+
 const std::string& model_cluster::topic_of(log_id log) const {
   return topics_.find(places_.find(log)->topic)->name;
 }
@@ -56,8 +69,10 @@ const std::string& model_cluster::topic_of(log_id log) const {
 // -- the tables ------------------------------------------------------------------------------
 
 void model_cluster::publish() {
-  tables_ = std::make_shared<const cluster::mirror::mirror_tables>(
-      cluster::mirror::mirror_tables_of(table_, topics_, places_));
+  auto next = cluster::mirror::mirror_tables_of(table_, topics_, places_);
+  next.formats = world_.formats;
+  tables_ = std::make_shared<const cluster::mirror::mirror_tables>(std::move(next));
+  reports_.prune(table_, topics_, world_.now_ns());
   nodes[meta_leader].tables = tables_;
   row_ = tables_->table.find_topic(main_topic);
   const auto topic = tables_->topics.find(main_topic);
@@ -69,8 +84,8 @@ void model_cluster::apply(const cluster::mirror::mirror_entry& entry) {
   if (const auto* kept = std::get_if<cluster::mirror::mirror_topic_kept>(&entry)) {
     const auto& next = kept->row;
     world_.note(text_of(next), next.revision);
-    if (next.name == main_topic && row() != nullptr)
-      check_transition(*row(), next);
+    if (const auto* before = table_.find_topic(next.name))
+      check_transition(*before, next);
   }
   const auto decoded = cluster::mirror::decode_mirror_entry(encode(entry));
   world_.require(decoded && table_.apply(*decoded), "the table has refused a planned entry",
@@ -81,19 +96,19 @@ void model_cluster::apply(const cluster::mirror::mirror_entry& entry) {
 void model_cluster::apply_to_topics(const cluster::metadata_entry& entry) {
   const auto change = topics_.apply(entry).value();
   const auto& topic = change.row;
-  world_.note("topic: id, change", topic.id.value, change.kind);
+  world_.note("topic: " + topic.name + ", id, change", topic.id.value, change.kind);
   if (change.kind == cluster::change_kind::deleted) {
-    for (std::uint32_t at = 0; topic.name == main_topic && at < partition_count; ++at) {
-      log_of(at)->compare_outcomes();
-      replaced_ends_[at] = std::max(replaced_ends_[at], log_of(at)->end());
+    for (std::uint32_t at = 0; at < partition_count; ++at) {
+      log_of({topic.name, at})->compare_outcomes();
+      replaced_ends_[{topic.name, at}] = greatest_end({topic.name, at});
     }
     for (const auto log : places_.topic_deleted(topic.id))
       logs.erase(log);
     table_.topic_deleted(topic.name);
-    for (auto& [name, group] : groups)
-      if (topic.name == main_topic)
-        group.offsets.clear();
+    groups.forget(topic.id);
+    rights.topic_deleted(topic.name);
   } else if (change.kind == cluster::change_kind::created) {
+    rights.topic_created(topic.name);
     while (places_.find(topic.id, partition_count - 1) == nullptr) {
       const auto planned = cluster::logs_to_place(places_, topic, {}, model_node_ids.front());
       LANCE_CHECK(!planned.empty(), topic.id.value);
@@ -111,7 +126,7 @@ void model_cluster::apply_to_topics(const cluster::metadata_entry& entry) {
 }
 
 bool model_cluster::change(const wire::change_mirror_request& asked) {
-  const auto planned = table_.plan_change(asked, topics_, world_.now_ms);
+  const auto planned = table_.plan_change(asked, topics_, world_.now_ms, world_.formats);
   if (!planned || planned->entries.empty())
     return false;
   world_.note("operator: " + std::string{wire::to_text(asked.verb)} + ", with groups, renumber",
@@ -121,11 +136,39 @@ bool model_cluster::change(const wire::change_mirror_request& asked) {
   return true;
 }
 
+bool model_cluster::delete_topic(const std::string& name) {
+  const auto* topic = find(name);
+  if (topic == nullptr || !cluster::mirror::why_not_deleted(table_, name).empty())
+    return false;
+  apply_to_topics(cluster::topic_deleted{topic->id});
+  return true;
+}
+
+bool model_cluster::change_setting(const std::string& topic, const wire::topic_setting& setting) {
+  const auto* known = find(topic);
+  wire::topic_change_request request{.name = topic, .policy = {}};
+  request.policy.settings = {setting};
+  if (known == nullptr || !cluster::mirror::why_not_changed(table_, *known, request.policy).empty())
+    return false;
+  const auto planned = cluster::plan_topic_change(facts(), known->id, request);
+  if (planned)
+    apply_to_topics(*planned);
+  return planned.has_value();
+}
+
+void model_cluster::finish_upgrade() {
+  world_.formats = runtime::newest_formats;
+  world_.upgraded_ms = world_.now_ms;
+  world_.count(counted::upgrade);
+  world_.note("operator: upgrade finished");
+  publish();
+}
+
 cluster::mirror::call_result<wire::mirror_updated>
 model_cluster::update(const wire::mirror_update& asked) {
   wire::mirror_updated answer;
   const auto sent = wire::decode_mirror_call<wire::mirror_update>(wire::encode_mirror_call(asked));
-  const auto planned = table_.plan_update(sent.value(), topics_, answer.refused);
+  const auto planned = table_.plan_update(sent.value(), topics_, answer.refused, world_.formats);
   if (!planned)
     return tl::unexpected{
         wire::mirror_error{wire::mirror_cause::local_failure, planned.error().sentence}};
@@ -139,10 +182,8 @@ model_cluster::update(const wire::mirror_update& asked) {
   };
   for (const auto& name : asked.replaced)
     carry_out(name, cluster::mirror::plan_replacement(table_, topics_, asked.link, name));
-  const cluster::topic_facts facts{topics_, places_, model_node_ids.front(), true,
-                                   runtime::newest_formats};
   for (const auto& each : asked.shapes)
-    carry_out(each.name, cluster::mirror::plan_shape(table_, facts, asked.link, each, 1));
+    carry_out(each.name, cluster::mirror::plan_shape(table_, facts(), asked.link, each, 1));
   for (const auto& each : answer.refused)
     world_.require(!each.error.is_set(), "an update was refused: " + each.error.detail, 0);
   for (std::size_t node = 0; node < node_count; ++node)
@@ -163,10 +204,12 @@ void model_cluster::check_transition(const wire::mirror_topic& before,
   using state = wire::mirror_state;
   if (before.state == state::sealing && after.state == state::own) {
     world_.count(after.order.failover ? counted::failover : counted::cutover);
+    rights.topic_forked(after);
     for (std::uint32_t at = 0; at < partition_count; ++at)
       check_fork(after, at);
   } else if (before.state == state::returning && !after.is_forked()) {
     world_.count(counted::given_back);
+    rights.topic_returned(after.name);
     for (std::uint32_t at = 0; !before.order.renumber && at < partition_count; ++at)
       check_returned(before, at);
   } else if (before.state != after.state && after.state == state::stopped) {
@@ -179,7 +222,7 @@ void model_cluster::check_transition(const wire::mirror_topic& before,
 }
 
 void model_cluster::check_fork(const wire::mirror_topic& own, std::uint32_t partition) {
-  const auto& log = *log_of(partition);
+  const auto& log = *log_of({own.name, partition});
   const auto& place = own.partitions[partition];
   world_.require(place.fork == log.end(), "the fork is not the log's end", partition);
   world_.require(own.order.failover || !log.has_open_transactions(),
@@ -193,7 +236,7 @@ void model_cluster::check_fork(const wire::mirror_topic& own, std::uint32_t part
 }
 
 void model_cluster::check_returned(const wire::mirror_topic& before, std::uint32_t partition) {
-  const auto& log = *log_of(partition);
+  const auto& log = *log_of({before.name, partition});
   for (const auto& each : log.batches()) {
     const auto offset = head_of(each.bytes).base_offset;
     const auto* there = log.original().batch_at(offset);
@@ -219,11 +262,21 @@ void model_cluster::take(const wire::mirror_report& report) {
   reports_.take(report, table_, topics_, world_.now_ns());
 }
 
+produce_answer model_cluster::forward(std::size_t node, const cluster::mirror::source_partition& to,
+                                      const batch_bytes& batch) {
+  world_.count(counted::forwarded_batch);
+  const auto answer = source_.produce(to, batch, true, true);
+  if (answer.error == error_code::none && nodes[node].is_up)
+    nodes[node].forwarded.push_back(
+        {to.topic, {}, {{to.partition, answer.offset, answer.offset + head_of(batch).records}}});
+  return answer;
+}
+
 void model_cluster::report(std::size_t node) {
-  const auto& from = nodes[node];
+  auto& from = nodes[node];
   wire::mirror_report told{link_name, model_node_ids[node]};
   for (const auto& [name, known] : from.tables->table.topics()) {
-    if (known->state != wire::mirror_state::forwarding && from.forwards > 0)
+    if (!known->forwards() && from.forwards > 0)
       continue;
     wire::mirror_topic_report one{name, known->revision};
     const auto topic = from.tables->topics.find(name);
@@ -233,11 +286,20 @@ void model_cluster::report(std::size_t node) {
         one.partitions.push_back(each.progress);
     told.topics.push_back(std::move(one));
   }
+  if (auto ranges = std::exchange(from.forwarded, {});
+      from.tables->formats >= runtime::migration_level)
+    told.additions.push_back({.forwarding = std::move(ranges)});
   take(told);
 }
 
-std::vector<wire::mirror_progress> model_cluster::progress(const std::string& topic) const {
-  return reports_.status_of(*table_.find_topic(topic), topics_, true, world_.now_ns()).partitions;
+std::vector<wire::mirror_topic_status>
+model_cluster::statuses(std::span<const std::string> topics) const {
+  std::vector<wire::mirror_topic_status> found;
+  for (const auto& name : topics)
+    if (const auto* known = table_.find_topic(name))
+      found.push_back(reports_.status_of(*known, topics_, true, world_.now_ns(),
+                                         world_.is_upgraded() ? world_.now_ms : 0));
+  return found;
 }
 
 // -- logs ------------------------------------------------------------------------------------
@@ -297,41 +359,6 @@ void model_cluster::tick() {
     world_.require(row()->is_forked(), "a transaction of the source was aborted here", partition);
     log->abort_open_transactions();
   }
-}
-
-// -- groups ----------------------------------------------------------------------------------
-
-wire::mirror_groups_state
-model_cluster::change_groups(std::span<const wire::mirror_group_change> changes, bool is_takeover) {
-  wire::mirror_groups_state answer;
-  for (const auto& change : changes) {
-    auto& group = groups[change.group];
-    const bool was_own = group.origin.own;
-    const bool stores = cluster::mirror::apply_group_change(group.origin, change);
-    world_.note("group: verb, stored, own", change.verb, stores, group.origin.own);
-    world_.require(!stores || !was_own || change.verb == wire::mirror_group_verb::restore,
-                   "a copy has moved an own group", change.offsets.size());
-    if (!was_own && group.origin.own && !is_takeover) {
-      world_.count(counted::released_group);
-      world_.require(group.wanted_ms != 0, "a group became own though no client came", 0);
-      world_.require(change.offsets.empty() || source_.groups.at(change.group).members == 0,
-                     "a group reads on both sides", 0);
-    }
-    for (const auto& each : change.offsets) {
-      const auto* log = log_of(each.partition);
-      if (!stores || log == nullptr)
-        continue;
-      world_.require(each.offset <= std::max(log->end(), replaced_ends_[each.partition]),
-                     "a group's offset lies above the end of the log", each.offset);
-      group.offsets[each.partition] = each.offset;
-    }
-    if (group.origin.own)
-      answer.own.push_back(change.group);
-  }
-  for (const auto& [name, group] : groups)
-    if (!group.origin.own && world_.now_ms < group.wanted_ms + wanted_lasts_ms)
-      answer.wanted.push_back(name);
-  return answer;
 }
 
 } // namespace lance::sim::mirror

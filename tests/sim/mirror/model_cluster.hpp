@@ -1,19 +1,20 @@
 // The simulated cluster has one committed `__meta` with the product's tables, and three nodes that
 // apply it late. Its steps imitate actors/metadata/metadata_mirrors.cpp and the shards. The cluster
-// checks the promises that hold when a row or a group changes.
+// checks the promises that hold when a row changes.
 #pragma once
 
 #include <array>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 
 #include "cluster/metadata/topology.hpp"
 #include "cluster/mirror/fetcher.hpp"
-#include "cluster/mirror/group_gate.hpp"
 #include "cluster/mirror/mirrors_reports.hpp"
+#include "cluster/mirror/mirrors_shapes.hpp"
 #include "tests/sim/mirror/mirrored_log.hpp"
+#include "tests/sim/mirror/model_coordinator.hpp"
+#include "tests/sim/mirror/model_rights.hpp"
 
 namespace lance::sim::mirror {
 
@@ -26,12 +27,13 @@ struct model_node {
   /// The fetcher has told this progress after its last step.
   std::vector<cluster::mirror::fetched_log> fetched;
   int forwards = 0; ///< The member counts the forwarded batches under way.
+  std::vector<wire::mirror_forwarding> forwarded; ///< Ranges since the last report.
 };
 
-struct model_group {
-  cluster::group_origin origin;
-  std::map<std::uint32_t, std::int64_t> offsets;
-  std::int64_t wanted_ms = 0; ///< A client last waited for the group at this time.
+/// What a task of the leader of `__meta` shares with `lnc mirror status`.
+struct task_status {
+  bool needs_refresh = false;
+  wire::mirror_link_facts facts{};
 };
 
 class model_cluster {
@@ -42,18 +44,22 @@ class model_cluster {
 
   /// Returns whether the operator's command has changed the table.
   bool change(const wire::change_mirror_request& asked);
+  bool delete_topic(const std::string& name);
+  bool change_setting(const std::string& topic, const wire::topic_setting& setting);
+  void finish_upgrade();
+  /// Sends a client's batch to the source, and keeps its offsets for the node's next report.
+  produce_answer forward(std::size_t node, const cluster::mirror::source_partition& to,
+                         const batch_bytes& batch);
   [[nodiscard]] cluster::mirror::call_result<wire::mirror_updated>
   update(const wire::mirror_update& asked);
   void take(const wire::mirror_report& report);
   /// Sends the node's report, as the mirror actor does.
   void report(std::size_t node);
-  [[nodiscard]] std::vector<wire::mirror_progress> progress(const std::string& topic) const;
+  [[nodiscard]] std::vector<wire::mirror_topic_status>
+  statuses(std::span<const std::string> topics) const;
   [[nodiscard]] result<wire::mirror_log_state> ask(const wire::mirror_log_request& asked);
   [[nodiscard]] result<> append(std::size_t node, log_id log,
                                 const cluster::mirror::mirror_frame& frame);
-  /// Only a take-over may release a group that still has members, or for which no client waits.
-  [[nodiscard]] wire::mirror_groups_state
-  change_groups(std::span<const wire::mirror_group_change> changes, bool is_takeover);
 
   void elect_meta(std::size_t node);
   /// Nodes apply entries, and leaders abort the transactions that no coordinator knows.
@@ -67,19 +73,29 @@ class model_cluster {
   /// Both functions are about the main topic, and return null while it lacks a row or its logs.
   [[nodiscard]] const wire::mirror_topic* row() const noexcept { return row_; }
   [[nodiscard]] mirrored_log* log_of(std::uint32_t partition) { return main_logs_[partition]; }
+  /// Both functions return null if the topic does not exist here.
+  [[nodiscard]] mirrored_log* log_of(const partition_name& at);
+  [[nodiscard]] const cluster::topic* find(const std::string& name) const {
+    return topics_.find(name);
+  }
+  /// Returns the greatest end that a log of this name has had, also before a recopy.
+  [[nodiscard]] std::int64_t greatest_end(const partition_name& at);
   /// Returns the main topic's row as the node knows it, if the node knows the present topic.
   [[nodiscard]] const wire::mirror_topic* row_at(std::size_t node) const;
 
   std::array<model_node, node_count> nodes;
   std::size_t meta_leader = 0;
   std::map<log_id, mirrored_log> logs;
-  std::map<std::string, model_group> groups;
-  std::set<wire::acl> acls;
+  model_coordinator groups;
+  model_rights rights;
+  task_status catalog_status;
+  task_status group_status;
 
  private:
   void apply(const cluster::mirror::mirror_entry& entry);
   void apply_to_topics(const cluster::metadata_entry& entry);
   void publish();
+  [[nodiscard]] cluster::topic_facts facts() const;
   void check_transition(const wire::mirror_topic& before, const wire::mirror_topic& after);
   void check_fork(const wire::mirror_topic& own, std::uint32_t partition);
   void check_returned(const wire::mirror_topic& before, std::uint32_t partition);
@@ -94,7 +110,7 @@ class model_cluster {
   std::shared_ptr<const cluster::mirror::mirror_tables> tables_;
   const wire::mirror_topic* row_ = nullptr;
   std::array<mirrored_log*, partition_count> main_logs_{};
-  std::array<std::int64_t, partition_count> replaced_ends_{}; // Earlier topics had these ends.
+  std::map<partition_name, std::int64_t> replaced_ends_; // Earlier topics had these ends.
 };
 
 } // namespace lance::sim::mirror

@@ -110,11 +110,15 @@ void model_source::create_topic(const std::string& name) {
   std::array<std::byte, 16> id{};
   id[0] = static_cast<std::byte>(all_.size() + 1);
   all_.push_back({name, wire::topic_uuid_text(id)});
+  all_.back().settings = {
+      {"cleanup.policy", world_.at_source == hazard::compaction ? "compact" : "delete"},
+      {"delete.retention.ms", std::to_string(delete_retention_ms)},
+      {"retention.ms", "-1"}};
   topics_[name] = &all_.back();
   if (name == main_topic) {
     main_ = &all_.back();
     for (auto& [its_name, group] : groups)
-      group.offsets.fill(-1);
+      std::erase_if(group.offsets, [&](const auto& each) { return each.first.first == name; });
   }
   world_.note("source: topic created", all_.size());
 }
@@ -192,11 +196,14 @@ void model_source::harm(source_log& log, bool may_lose) {
   }
 }
 
+void model_source::disconnect(std::int64_t until_ms) {
+  away_until_ms_ = until_ms;
+  world_.note("source: away until", until_ms);
+}
+
 void model_source::tick(bool may_lose) {
-  if (world_.fault(800)) {
-    away_until_ms_ = world_.in_ms(100, 7'000);
-    world_.note("source: away until", away_until_ms_);
-  }
+  if (world_.fault(800))
+    disconnect(world_.in_ms(100, 7'000));
   if (world_.fault(300))
     slow_until_ms_ = world_.in_ms(500, 4'000);
   if (world_.has_faults && world_.at_source == hazard::recreation && may_lose && world_.one_in(700))

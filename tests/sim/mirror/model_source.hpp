@@ -74,11 +74,15 @@ struct source_topic_model {
   std::string name;
   std::string uuid;
   std::array<source_log, partition_count> logs{};
+  wire::topic_settings settings{};
 };
+
+using partition_name = std::pair<std::string, std::uint32_t>;
 
 struct source_group {
   std::uint32_t members = 0;
-  std::array<std::int64_t, partition_count> offsets{-1, -1};
+  std::int64_t joined_ms = 0; ///< The group has had its members since this time.
+  std::map<partition_name, std::int64_t> offsets{};
 };
 
 class model_source {
@@ -104,6 +108,8 @@ class model_source {
   /// A broker applies a change of ACLs late, but before it leads a further partition.
   void change_acls(std::span<const wire::acl> added, std::span<const wire::acl> removed);
   [[nodiscard]] const std::set<wire::acl>& acls_at(std::int32_t broker) const;
+  /// The link cannot reach the source until this time. Its other clients can.
+  void disconnect(std::int64_t until_ms);
   [[nodiscard]] bool is_away() const noexcept { return world_.now_ms < away_until_ms_; }
   [[nodiscard]] bool is_slow() const noexcept { return world_.now_ms < slow_until_ms_; }
 

@@ -6,7 +6,7 @@ namespace lance::sim::mirror {
 
 namespace {
 
-tl::unexpected<wire::mirror_error> site_failure() {
+tl::unexpected<wire::mirror_error> target_failure() {
   return tl::unexpected{
       wire::mirror_error{wire::mirror_cause::local_failure, "this cluster does not answer"}};
 }
@@ -21,10 +21,10 @@ bool node_target::gets_through() {
 template <class T, class Serve>
 auto node_target::call(Serve serve) -> one<T> {
   if (!gets_through())
-    return site_failure();
+    return target_failure();
   one<T> answer = serve();
   if (!gets_through())
-    return site_failure();
+    return target_failure();
   return answer;
 }
 
@@ -53,8 +53,19 @@ auto node_target::report(const wire::mirror_report& told) -> one<> {
   });
 }
 
-auto node_target::progress(const std::string& topic) -> one<std::vector<wire::mirror_progress>> {
-  return call<std::vector<wire::mirror_progress>>([&] { return home_.progress(topic); });
+auto node_target::statuses(std::span<const std::string> topics)
+    -> one<std::vector<wire::mirror_topic_status>> {
+  return call<std::vector<wire::mirror_topic_status>>([&] { return home_.statuses(topics); });
+}
+
+// The clients of a history create no topics of their own.
+auto node_target::topic_names() -> one<std::vector<std::string>> {
+  return call<std::vector<std::string>>([&] {
+    std::vector<std::string> names;
+    for (const auto& [name, topic] : home_.tables()->topics)
+      names.push_back(name);
+    return names;
+  });
 }
 
 std::vector<result<wire::mirror_log_state>>
@@ -106,7 +117,7 @@ auto node_target::read(log_id log, std::int64_t offset, std::uint32_t bytes, boo
   using batches = std::vector<cluster::mirror::target_batch>;
   return call<batches>([&]() -> one<batches> {
     if (!home_.ask({log}) || offset < home_.logs.at(log).extent().start)
-      return site_failure();
+      return target_failure();
     return home_.logs.at(log).read(offset, bytes, stable);
   });
 }
@@ -115,18 +126,11 @@ auto node_target::change_groups(const std::string&,
                                 std::span<const wire::mirror_group_change> changes)
     -> one<wire::mirror_groups_state> {
   return call<wire::mirror_groups_state>(
-      [&] { return home_.change_groups(changes, is_takeover_); });
+      [&] { return home_.groups.change(changes, is_takeover_); });
 }
 
 auto node_target::group_offsets(const std::string& topic) -> one<std::vector<wire::mirror_offset>> {
-  return call<std::vector<wire::mirror_offset>>([&] {
-    std::vector<wire::mirror_offset> all;
-    for (const auto& [name, group] : home_.groups)
-      for (const auto& [partition, offset] : group.offsets)
-        if (topic == main_topic)
-          all.push_back({name, topic, partition, offset});
-    return all;
-  });
+  return call<std::vector<wire::mirror_offset>>([&] { return home_.groups.offsets_in(topic); });
 }
 
 auto node_target::import_transactions(std::span<const wire::imported_transaction> transactions)
@@ -137,19 +141,18 @@ auto node_target::import_transactions(std::span<const wire::imported_transaction
   });
 }
 
-auto node_target::acls() -> one<std::vector<wire::acl>> {
-  return call<std::vector<wire::acl>>(
-      [&] { return std::vector<wire::acl>(home_.acls.begin(), home_.acls.end()); });
+auto node_target::grants() -> one<std::vector<cluster::mirror::grant>> {
+  return call<std::vector<cluster::mirror::grant>>([&] {
+    grants_read_ms_ = world_.now_ms;
+    const auto& acls = home_.rights.acls();
+    return std::vector<cluster::mirror::grant>(acls.begin(), acls.end());
+  });
 }
 
-auto node_target::change_acls(std::span<const wire::acl> added, std::span<const wire::acl> removed)
-    -> one<> {
+auto node_target::change_grants(std::span<const cluster::mirror::grant> added,
+                                std::span<const cluster::mirror::grant> removed) -> one<> {
   return call<void>([&] {
-    home_.acls.insert(added.begin(), added.end());
-    for (const auto& each : removed)
-      home_.acls.erase(each);
-    world_.require(!home_.acls.contains(cluster::mirror::fence_of(main_topic)),
-                   "the fence was copied", 0);
+    home_.rights.copy(added, removed, grants_read_ms_);
     return one<>{};
   });
 }

@@ -26,11 +26,13 @@ class node_target final : public cluster::mirror::target_cluster {
     return home_.nodes[node_].tables;
   }
   std::vector<log_id> led_logs() override;
-  bool disk_is_short() override { return world_.fault(2'000); }
+  bool disk_is_short() override { return world_.fills_disks && world_.fault(2'000); }
 
   one<wire::mirror_updated> update(const wire::mirror_update& changes) override;
   one<> report(const wire::mirror_report& told) override;
-  one<std::vector<wire::mirror_progress>> progress(const std::string& topic) override;
+  one<std::vector<wire::mirror_topic_status>>
+  statuses(std::span<const std::string> topics) override;
+  one<std::vector<std::string>> topic_names() override;
   std::vector<result<wire::mirror_log_state>>
   ask_logs(std::span<const wire::mirror_log_request> requests) override;
   void append(log_id log, std::span<const cluster::mirror::mirror_frame> frames) override;
@@ -44,8 +46,9 @@ class node_target final : public cluster::mirror::target_cluster {
                 std::span<const wire::mirror_group_change> changes) override;
   one<std::vector<wire::mirror_offset>> group_offsets(const std::string& topic) override;
   one<> import_transactions(std::span<const wire::imported_transaction> transactions) override;
-  one<std::vector<wire::acl>> acls() override;
-  one<> change_acls(std::span<const wire::acl> added, std::span<const wire::acl> removed) override;
+  one<std::vector<cluster::mirror::grant>> grants() override;
+  one<> change_grants(std::span<const cluster::mirror::grant> added,
+                      std::span<const cluster::mirror::grant> removed) override;
 
  private:
   struct open_append {
@@ -65,6 +68,7 @@ class node_target final : public cluster::mirror::target_cluster {
   const bool& is_alive_;
   const bool is_takeover_;
   std::vector<open_append> appends_;
+  std::int64_t grants_read_ms_ = 0;
 };
 
 } // namespace lance::sim::mirror

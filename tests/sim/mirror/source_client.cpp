@@ -75,12 +75,8 @@ auto source_client::catalog(names topics) -> one<cluster::mirror::source_catalog
 }
 
 auto source_client::settings(names topics) -> many<wire::topic_settings> {
-  return call_each<wire::topic_settings>(topics, [&](const std::string&) {
-    return wire::topic_settings{
-        {"cleanup.policy", world_.at_source == hazard::compaction ? "compact" : "delete"},
-        {"delete.retention.ms", std::to_string(delete_retention_ms)},
-        {"retention.ms", "-1"}};
-  });
+  return call_each<wire::topic_settings>(
+      topics, [&](const std::string& name) { return source_.find(name)->settings; });
 }
 
 auto source_client::sizes(names topics) -> many<std::uint64_t> {
@@ -233,6 +229,11 @@ auto source_client::acls(const wire::acl_filter& filter, std::int32_t broker)
   });
 }
 
+auto source_client::grants() -> one<std::vector<cluster::mirror::grant>> {
+  world_.require(false, "a Kafka cluster was asked for the rules of a LANCE", 0);
+  return tl::unexpected{source_unreachable()};
+}
+
 auto source_client::create_acls(std::span<const wire::acl> added) -> one<> {
   return call<void>([&] {
     source_.change_acls(added, {});
@@ -264,16 +265,19 @@ auto source_client::producers(partitions asked)
   });
 }
 
-auto source_client::transactions() -> one<std::vector<cluster::mirror::source_transaction>> {
+auto source_client::transactions(const cluster::mirror::transaction_filter& filter)
+    -> one<std::vector<cluster::mirror::source_transaction>> {
   return call<std::vector<cluster::mirror::source_transaction>>([&] {
     const bool is_open = std::ranges::any_of(source_.main_logs(),
                                              [](const auto& log) { return log.open_from >= 0; });
-    return std::vector<cluster::mirror::source_transaction>{{transactional_id,
-                                                             is_open ? "Ongoing" : "Empty",
-                                                             transactional_producer,
-                                                             0,
-                                                             60'000,
-                                                             {main_topic}}};
+    std::vector<cluster::mirror::source_transaction> all{{transactional_id,
+                                                          is_open ? "Ongoing" : "Empty",
+                                                          transactional_producer,
+                                                          0,
+                                                          60'000,
+                                                          {main_topic}}};
+    filter(all);
+    return all;
   });
 }
 
@@ -296,25 +300,35 @@ auto source_client::groups() -> one<std::vector<std::string>> {
 }
 
 auto source_client::members(names asked) -> many<std::uint32_t> {
-  return call_each<std::uint32_t>(
-      asked, [&](const std::string& name) { return source_.groups.at(name).members; });
+  return call_each<std::uint32_t>(asked, [&](const std::string& name) {
+    const auto found = source_.groups.find(name);
+    return found == source_.groups.end() ? 0 : found->second.members;
+  });
 }
 
-auto source_client::group_offsets(names asked) -> many<std::vector<wire::mirror_offset>> {
+// No group of a history commits in a transaction, so all offsets are stable.
+auto source_client::group_offsets(names asked, bool) -> many<std::vector<wire::mirror_offset>> {
   return call_each<std::vector<wire::mirror_offset>>(asked, [&](const std::string& name) {
     std::vector<wire::mirror_offset> all;
-    for (std::uint32_t partition = 0; partition < partition_count; ++partition)
-      if (const auto offset = source_.groups.at(name).offsets[partition]; offset >= 0)
-        all.push_back({name, main_topic, partition, offset});
+    if (const auto found = source_.groups.find(name); found != source_.groups.end())
+      for (const auto& [at, offset] : found->second.offsets)
+        all.push_back({name, at.first, at.second, offset});
     return all;
   });
 }
 
 auto source_client::commit(std::span<const wire::mirror_offset> committed) -> one<> {
-  return call<void>([&] {
-    for (const auto& each : committed)
-      source_.groups.at(each.group).offsets[each.partition] = each.offset;
-    return one<>{};
+  return call<void>([&]() -> one<> {
+    for (const auto& each : committed) {
+      auto& group = source_.groups[each.group];
+      if (group.members > 0)
+        return tl::unexpected{
+            wire::mirror_error{wire::mirror_cause::refused_by_source, "the group has members"}};
+      group.offsets[{each.topic, each.partition}] = each.offset;
+      world_.note("source: the link commits for " + each.group + " in " + each.topic,
+                  each.partition, each.offset);
+    }
+    return {};
   });
 }
 

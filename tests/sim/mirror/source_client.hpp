@@ -42,14 +42,19 @@ class source_client final : public cluster::mirror::source_cluster {
   std::vector<cluster::mirror::source_produced> finish_produces(std::uint64_t wait_ns) override;
   void wake() noexcept override {}
   one<std::vector<wire::acl>> acls(const wire::acl_filter& filter, std::int32_t broker) override;
+  one<std::vector<cluster::mirror::grant>> grants() override;
+  cluster::mirror::default_access access_without_acls() override {
+    return cluster::mirror::default_access::denied;
+  }
   one<> create_acls(std::span<const wire::acl> added) override;
   one<> delete_acls(std::span<const wire::acl> removed) override;
   many<std::vector<cluster::mirror::source_producer>> producers(partitions asked) override;
-  one<std::vector<cluster::mirror::source_transaction>> transactions() override;
+  one<std::vector<cluster::mirror::source_transaction>>
+  transactions(const cluster::mirror::transaction_filter& filter) override;
   one<> abort_transaction(const std::string& id) override;
   one<std::vector<std::string>> groups() override;
   many<std::uint32_t> members(names asked) override;
-  many<std::vector<wire::mirror_offset>> group_offsets(names asked) override;
+  many<std::vector<wire::mirror_offset>> group_offsets(names asked, bool stable) override;
   one<> commit(std::span<const wire::mirror_offset> committed) override;
 
  private:
