@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/wire/vectors.hpp"
 #include "wire/mirror_calls.hpp"
 
 using namespace lance;
@@ -89,4 +90,21 @@ TEST_CASE("mirror commands: a page of missing batches needs both offsets") {
   CHECK(page->end == 9);
   CHECK(page->batches.size() == 2);
   CHECK_FALSE(wire::decode_missing_page(byte_view{bytes}.first(15)).has_value());
+}
+
+TEST_CASE("mirror calls: without the additions of level 6 they have the bytes of 0.5.0") {
+  const auto hex = []<class Message>(const Message& message) {
+    const auto read = wire::decode_mirror_call<Message>(wire::encode_mirror_call(message)).value();
+    return wire::test::to_hex(wire::encode_mirror_call(read));
+  };
+  wire::mirror_group_change change{"g", wire::mirror_group_verb::release, false, true, {}, true};
+  CHECK(hex(change) == "01670200010000000001");
+  CHECK(hex(wire::mirror_groups_state{{"g"}}) == "01000000016700000000");
+  CHECK(hex(wire::mirror_report{"a", node_id{2}}) == "01610200" + std::string(32, '0'));
+  CHECK_THAT(wire::encode(wire::describe_mirrors_request{}), !Catch::Contains("groups"));
+  CHECK_THAT(wire::encode(wire::ask_mirror_request{}), !Catch::Contains("names"));
+
+  change.merges = true;
+  change.sources = {{7, true}};
+  CHECK(hex(change) == "0167020001000000000301000000070000000000000001");
 }

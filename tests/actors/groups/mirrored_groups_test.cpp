@@ -11,16 +11,25 @@ namespace {
 struct mirroring_node {
   replicated_log disk;
   group_node node{disk};
+  bool merges = false;
 
   mirroring_node() { node.take_charge(); }
   void create_link() {
-    node.topics.set_mirrors(std::make_shared<mirror_view>(cluster::two_sides::near_side{}.tables(),
-                                                          std::make_shared<mirror_board>()));
+    node.topics.set_mirrors(std::make_shared<mirror_view>(
+        cluster::mirror::two_sides::near_side{}.tables(), std::make_shared<mirror_board>()));
   }
   wire::mirror_groups_state change(wire::mirror_group_verb verb, std::int64_t offset,
                                    bool lowered = false) {
     wire::mirror_groups_request request{group_log_at(0), "old"};
-    request.changes.push_back({"readers", verb, lowered, true, {{"readers", "orders", 0, offset}}});
+    request.changes.push_back({"readers",
+                               verb,
+                               lowered,
+                               true,
+                               {{"readers", "orders", 0, offset}},
+                               false,
+                               merges,
+                               merges,
+                               {{offset, lowered}}});
     node.answers.clear();
     node.core.change_mirrored({}, request, node.now);
     node.settle();
@@ -33,9 +42,10 @@ struct mirroring_node {
   errc join() {
     return group_node::code(node.ask(command::join_group, encode(group_node::request_of("a", 1))));
   }
-  errc fetch_offsets() {
+  errc fetch_offsets(std::vector<wire::group_partition> partitions = {}) {
     wire::get_group_positions_request request;
     request.group = "readers";
+    request.partitions = std::move(partitions);
     return group_node::code(node.ask(command::get_group_positions, encode(request)));
   }
   std::int16_t commit(std::uint64_t record) {
@@ -92,6 +102,26 @@ TEST_CASE_METHOD(mirroring_node, "mirrored groups: a snapshot keeps a copy a cop
     REQUIRE(restored.apply(cluster::decode_group(each).value()));
   CHECK(restored == node.core.table());
   CHECK(restored.origin_of("readers").is_copy());
+}
+
+TEST_CASE_METHOD(mirroring_node, "mirrored groups: clients wait again after a rollback") {
+  merges = true;
+  create_link();
+  change(wire::mirror_group_verb::release, 5);
+  REQUIRE(commit(6) == 0);
+  CHECK(change(wire::mirror_group_verb::copy, 9).merged.size() == 1);
+  CHECK(commit(7) == 14);
+  CHECK(committed() == 9U);
+}
+
+TEST_CASE_METHOD(mirroring_node, "mirrored groups: an own group waits for a lowered offset") {
+  merges = true;
+  create_link();
+  REQUIRE(change(wire::mirror_group_verb::release, 5, true).own.size() == 1);
+  CHECK(fetch_offsets() == errc{});
+  CHECK(fetch_offsets({{topic_id{1}, 0}}) != errc{});
+  change(wire::mirror_group_verb::copy, 5);
+  CHECK(fetch_offsets({{topic_id{1}, 0}}) == errc{});
 }
 
 } // namespace lance::actors::testing

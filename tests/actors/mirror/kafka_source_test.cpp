@@ -10,7 +10,7 @@ namespace api = wire::kafka;
 using wire::mirror_cause;
 
 constexpr api::uuid orders_id{std::byte{7}};
-constexpr std::uint64_t patience_ns = 300 * s_in_ns;
+constexpr std::uint64_t timeout_ns = 300 * s_in_ns;
 
 struct story {
   client::testing::scripted_broker broker;
@@ -33,12 +33,12 @@ struct story {
     const std::vector<cluster::mirror::source_offset> from{{{"orders", 0}, 10},
                                                            {{"orders", 1}, 20}};
     source->start_fetch(1, from, limits);
-    return source->finish_fetches(patience_ns).at(0);
+    return source->finish_fetches(timeout_ns).at(0);
   }
   std::map<std::uint64_t, cluster::mirror::source_produced> produced(std::size_t count) {
     std::map<std::uint64_t, cluster::mirror::source_produced> all;
     while (all.size() < count)
-      for (const auto& each : source->finish_produces(patience_ns))
+      for (const auto& each : source->finish_produces(timeout_ns))
         REQUIRE(all.emplace(each.cookie, each).second);
     return all;
   }
@@ -223,7 +223,8 @@ TEST_CASE("kafka_source: an unstable offset fails its group and no other") {
     return answer;
   });
   const std::vector<std::string> names{"open", "billing"};
-  const auto found = the.source->group_offsets(names);
+  CHECK(the.source->group_offsets(names, false).at(0));
+  const auto found = the.source->group_offsets(names, true);
   CHECK_FALSE(found.at(0));
   CHECK(found.at(1).value() ==
         std::vector<wire::mirror_offset>{{"billing", "orders", 0, 12, "note"}});
@@ -234,6 +235,21 @@ TEST_CASE("kafka_source: a source without an authorizer has no fence") {
   the.broker.on<api::describe_acls_request>(
       [](const auto&) { return api::describe_acls_response{.error_code = 54}; });
   CHECK(the.source->acls({}, -1).error().cause == mirror_cause::no_fence);
+}
+
+TEST_CASE("kafka_source: the default for topics without ACLs is known only if a broker shows it") {
+  using enum cluster::mirror::default_access;
+  story the;
+  api::describe_configs_response response;
+  auto& configs = response.results.emplace_back().configs;
+  the.broker.on<api::describe_configs_request>([&](const auto&) { return response; });
+  CHECK(the.source->access_without_acls() == unknown);
+  configs.push_back({.name = "super.users", .value = std::nullopt});
+  CHECK(the.source->access_without_acls() == denied);
+  configs.push_back({.name = "allow.everyone.if.no.acl.found", .value = std::nullopt});
+  CHECK(the.source->access_without_acls() == unknown);
+  configs.back().value = "true";
+  CHECK(the.source->access_without_acls() == allowed);
 }
 
 } // namespace lance::actors::mirror::kafka_source_test

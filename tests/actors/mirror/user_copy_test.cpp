@@ -18,15 +18,23 @@ TEST_CASE("plan_users: new users, tokens and quotas are created with a mark") {
   CHECK(plan.steps[2].mark == wire::mirror_mark{kind::quota, "token:shop"});
   for (const auto& step : plan.steps)
     CHECK(step.creates);
-  CHECK(plan_users(at_source, at_source, {}).steps.empty());
+}
+
+TEST_CASE("plan_users: a new link adopts a user that is equal on both sides") {
+  const cluster_users both{{{"shop", "hash"}}};
+  const auto step = plan_users(both, both, {}).steps.at(0);
+  CHECK(step.creates);
+  CHECK(step.changes.empty());
+  CHECK(plan_users(both, both, marks{step.mark, {kind::access_state, "resumed"}}).steps.empty());
 }
 
 TEST_CASE("plan_users: an unmarked user is neither overwritten nor removed") {
   const auto plan = plan_users({{{"admin", "theirs"}}, {{"*", 1}}},
                                {{{"admin", "ours"}, {"local", "hash"}}, {{"*", 2}}}, {});
   CHECK(plan.steps.empty());
-  REQUIRE(plan.notes.size() == 2);
+  REQUIRE(plan.notes.size() == 3);
   CHECK(plan.notes[0].subject == "token admin");
+  CHECK_THAT(plan.notes[2].error.detail, Catch::EndsWith("lnc token revoke local --cluster"));
 }
 
 TEST_CASE("plan_users: a marked user gets its new password before it loses the other") {

@@ -102,3 +102,11 @@ TEST_CASE("mirror problems: each kind is named once for a link") {
   REQUIRE(mirror_kinds(list) == "mirror_diverged mirror_name_refused mirror_incomplete ");
   CHECK(client::mirror_problems(list)[0].commands.at(1).command == "lnc mirror missing old orders");
 }
+
+TEST_CASE("mirror problems: a group whose offsets are not copied is named") {
+  auto list = healthy_mirror();
+  list.links[0].groups = {
+      {"audit", wire::mirror_group_state::not_copied, 0, "it reads orders", true}, {"billing"}};
+  REQUIRE(mirror_kinds(list) == "mirror_incomplete ");
+  CHECK(client::mirror_problems(list)[0].groups.names == std::vector<std::string>{"audit"});
+}

@@ -28,6 +28,7 @@ struct mirror_script {
   std::vector<wire::change_mirror_request> changes{};
   std::size_t lists_after_change = 0;
   bool loses_first_outcome = false;
+  bool knows_groups = true;
 
   run_result run(std::vector<std::string> words) {
     std::mutex lock;
@@ -49,6 +50,8 @@ struct mirror_script {
       else
         to.reply(command::topic_response, wire::encode(wire::mirror_changed{{"orders"}}));
     } else if (asked.command() == command::describe_mirrors) {
+      if (!knows_groups && wire::decode_describe_mirrors(asked.payload).value().groups)
+        return to.refuse("INVALID_REQUEST: unknown field");
       auto list = changes.empty() ? before : after;
       if (!changes.empty() && lists_after_change++ == 0)
         list.topics[0].row.step = wire::mirror_step::draining;
@@ -199,6 +202,77 @@ TEST_CASE("lnc mirror status --wait: offsets of groups must be copied after the 
   list.now_ms = 13'000;
   facts.groups_ms = 12'000;
   CHECK(wait.pending(list).empty());
+}
+
+TEST_CASE("lnc mirror forward: changes nothing if the source would refuse the records") {
+  mirror_script script;
+  script.survey.notes = {{"topic orders", {wire::mirror_cause::not_authorized, "no Write"}, true}};
+  const auto refused = script.run({"forward", "old", "orders"});
+  CHECK(refused.code == exit_code::failed);
+  CHECK_THAT(refused.errors, Catch::Contains("no Write"));
+  CHECK(script.changes.empty());
+}
+
+TEST_CASE("lnc mirror status: works with a server that cannot list groups") {
+  mirror_script script;
+  script.knows_groups = false;
+  CHECK_THAT(script.run({"status"}).out, Catch::Contains("orders"));
+}
+
+TEST_CASE("lnc mirror status: shows the groups and the last direct write") {
+  mirror_script script;
+  script.before.links[0].groups = {
+      {"billing", wire::mirror_group_state::waiting, 9'300, "it has members"}};
+  script.before.topics[0].direct_write_ms = 9'800;
+  CHECK_THAT(script.run({"status"}).out, Catch::Contains("700ms") && Catch::Contains("200ms ago") &&
+                                             Catch::Contains("group billing: it has members\n"));
+}
+
+TEST_CASE("lnc mirror status --check: names each violation, and no remark") {
+  auto list = following_orders();
+  auto& link = list.links[0];
+  auto& topic = list.topics[0];
+  const wire::mirror_error denied{wire::mirror_cause::not_authorized, "denied"};
+  list.now_ms = 100'000'000;
+  link.facts.notes = {{"acls", {.detail = "revoked"}}, {"topic other", denied}};
+  link.groups = {{"billing", wire::mirror_group_state::waiting, 1, "it has members"}};
+  topic.error = topic.row.error = {wire::mirror_cause::still_written, "an earlier cut-over"};
+  topic.row.gaps = {{.to = 5, .at_ms = 1}};
+  std::vector<std::string> patterns{"orders"};
+  REQUIRE(broken_promises(list, patterns).empty());
+
+  std::string subject = "topic orders";
+  SECTION("the link fails") {
+    link.facts.error = denied;
+    subject = "link old";
+  }
+  SECTION("a note blocks") {
+    link.facts.notes[0].blocks = true;
+    subject = "acls";
+  }
+  SECTION("a group blocks") {
+    link.groups[0].blocks = true;
+    subject = "group billing";
+  }
+  SECTION("a topic is not copied") {
+    patterns.clear();
+    subject = "topic other";
+  }
+  SECTION("the forwarder fails") {
+    topic.error = denied;
+  }
+  SECTION("the topic is stopped") {
+    topic.row.state = wire::mirror_state::stopped;
+  }
+  SECTION("a recent gap") {
+    topic.row.gaps[0].at_ms = list.now_ms - 1;
+  }
+  SECTION("records beyond the fork") {
+    topic.beyond_fork = 1;
+  }
+  const auto broken = broken_promises(list, patterns);
+  REQUIRE(broken.size() == 1);
+  CHECK_THAT(broken[0], Catch::StartsWith(subject + ": "));
 }
 
 } // namespace lance::client::cli::testing
