@@ -46,7 +46,7 @@ result<std::vector<std::byte>> read_and_written(byte_view entry) {
   case entry_family::tees:
     return again(decode_tee_entry(entry));
   case entry_family::mirrors:
-    return again(decode_mirror_entry(entry));
+    return again(cluster::mirror::decode_mirror_entry(entry));
   default:
     return again(decode_offset(entry));
   }
