@@ -59,6 +59,8 @@ class link_reporter {
     }
     const auto forwarded = link_.forwarder->take_outcomes();
     if (thread_.target().tables()->formats >= runtime::migration_level) {
+      if (is_first_) // An empty addition says that earlier ranges of this node may be lost.
+        made.additions.emplace_back();
       for (const auto& each : forwarded)
         made.additions.push_back({.forwarding = {each}});
       if (counted.leads_meta)
@@ -66,8 +68,10 @@ class link_reporter {
     }
     show(counted, made);
     log_source(results, counted.leads_meta);
-    if (thread_.target().report(made))
+    if (thread_.target().report(made)) {
+      is_first_ = is_first_ && made.additions.empty();
       return is_final;
+    }
     link_.forwarder->put_back(forwarded);
     for (const auto& name : made.refused_names)
       link_.board->note_refused_name(link_.name, name);
@@ -135,6 +139,7 @@ class link_reporter {
   link_shared& link_;
   std::uint64_t forwarded_bytes_ = 0;
   std::uint64_t forward_failures_ = 0;
+  bool is_first_ = true;
   bool source_fails_ = false;
 };
 

@@ -20,6 +20,8 @@ link_runner::link_runner(wire::mirror_link link, const link_means& means,
 
 link_runner::~link_runner() {
   stop();
+  if (shared_.forwarder != nullptr)
+    shared_.forwarder->stop();
 }
 
 void link_runner::run(bool leads_meta) {
@@ -39,9 +41,9 @@ void link_runner::run(bool leads_meta) {
 void link_runner::start_for_node() {
   auto fetcher = std::make_unique<link_thread>(link_, shared_.means);
   auto reporter = std::make_unique<link_thread>(link_, shared_.means);
-  // The forwarder's connections end with the fetcher's thread, which then stops the forwarder.
+  forwarding_ = std::make_unique<link_thread>(link_, shared_.means);
   shared_.forwarder =
-      std::make_shared<source_forwarder>(make_kafka_source(link_, fetcher->means()));
+      std::make_shared<source_forwarder>(make_kafka_source(link_, forwarding_->means()));
   fetcher->start([this](link_thread& thread) { fetch_for_link(thread, shared_); });
   of_node_.push_back(std::move(fetcher));
   reporter->start([this](link_thread& thread) { report_for_link(thread, shared_); });
@@ -95,11 +97,22 @@ void link_runner::stop() {
     return;
   // The reporter stops first, because it would take the batches that a stopped forwarder gives up
   // for batches that have ended at the source.
+  stop_threads();
+  if (forwarding_ != nullptr)
+    forwarding_->stop();
+  shared_.board->set_forwarder(link_.name, nullptr);
+}
+
+void link_runner::drain() {
+  shared_.keeps_forwarder.store(!is_stopped_);
+  stop_threads();
+}
+
+void link_runner::stop_threads() noexcept {
   for (auto each = of_node_.rbegin(); each != of_node_.rend(); ++each)
     (*each)->stop();
   for (const auto& each : of_leader_)
     each->stop();
-  shared_.board->set_forwarder(link_.name, nullptr);
 }
 
 bool link_runner::serves(const wire::mirror_link& link) const noexcept {

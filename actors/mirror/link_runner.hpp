@@ -27,6 +27,8 @@ class link_runner {
   void nudge() noexcept;
   void refresh() noexcept;
   void stop();
+  /// Stops the threads, but not the forwarder, which serves the clients of a node that drains.
+  void drain();
 
   /// Returns false if the threads have to be replaced for this version of the link.
   [[nodiscard]] bool serves(const wire::mirror_link& link) const noexcept;
@@ -37,8 +39,11 @@ class link_runner {
   using thread_list = std::vector<std::unique_ptr<link_thread>>;
   void start_for_node();
   void start_for_leader();
+  void stop_threads() noexcept;
 
   const wire::mirror_link link_;
+  std::unique_ptr<link_thread>
+      forwarding_; ///< Never started. Its stop ends the forwarder's connections.
   link_shared shared_;
   thread_list of_node_;
   thread_list of_leader_;

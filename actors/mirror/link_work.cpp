@@ -119,7 +119,8 @@ void fetch_for_link(link_thread& thread, link_shared& link) {
     shown_ns = target.steady_ns();
   }
   publish_progress(link, {}, shown, task.totals());
-  link.forwarder->stop();
+  if (!link.keeps_forwarder.load())
+    link.forwarder->stop();
 }
 
 void copy_catalog_for_link(link_thread& thread, link_shared& link) {

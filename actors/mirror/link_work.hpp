@@ -33,6 +33,7 @@ struct link_shared {
   mirror_metrics& metrics;
   /// The forwarder is set before the first thread starts. The fetcher's thread stops it.
   std::shared_ptr<source_forwarder> forwarder{};
+  std::atomic<bool> keeps_forwarder{false}; ///< The runner stops it later instead.
   std::atomic<bool> refresh{false}; ///< An operator waits for the next round of the catalog.
   std::atomic<bool> refresh_groups{false};
   std::mutex guard{};

@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include <algorithm>
 #include <caf/send.hpp>
 
 #include "actors/messages/replies.hpp"
@@ -41,9 +42,9 @@ caf::behavior mirror_actor::make_behavior() {
   };
   return {
       [this](const mirrors_seen& what) {
-        const bool has_news = seen_ == nullptr || seen_->tables() != what.view->tables();
+        const bool has_changed = seen_ == nullptr || seen_->tables() != what.view->tables();
         seen_ = what.view;
-        if (has_news)
+        if (has_changed)
           settle();
       },
       [this](mirror_duties& what) {
@@ -75,7 +76,8 @@ void mirror_actor::settle() {
   requests_->advance();
   if (seen_ != nullptr)
     run_links();
-  if (stopping_for_ && runners_.empty() && requests_->is_idle())
+  if (stopping_for_ && requests_->is_idle() &&
+      std::ranges::all_of(runners_, [](const auto& each) { return each.second->has_ended(); }))
     send(std::exchange(stopping_for_, caf::actor{}), mirrors_stopped{});
 }
 
@@ -87,8 +89,10 @@ void mirror_actor::run_links() {
   for (auto each = runners_.begin(); each != runners_.end();) {
     auto& runner = *each->second;
     const auto* link = tables.table.find_link(each->first);
-    if (is_stopping_ || link == nullptr || !runner.serves(*link))
+    if (link == nullptr || !runner.serves(*link))
       runner.stop();
+    else if (is_stopping_)
+      runner.drain();
     // A reporter that sees the new tables relies on a forwarder that has obeyed them.
     runner.set_forwarded(tables, duties->tables_current);
     if (!runner.is_stopped() || !runner.has_ended()) {

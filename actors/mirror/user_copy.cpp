@@ -9,6 +9,8 @@
 #include "cluster/mirror/access_state.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/quota.hpp"
+#include "runtime/fnv.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/shell_word.hpp"
 
 namespace lance::actors::mirror {
@@ -185,10 +187,11 @@ class user_planner {
 
   void note_own(const wire::mirror_mark& mark) {
     if (plan.notes.size() < user_notes_max)
-      plan.notes.push_back({user_subject_of(mark),
-                            {wire::mirror_cause::none,
-                             "this cluster has its own one with that name, which stays as it is. "
-                             "If it is removed here, the link copies the source's"}});
+      plan.notes.push_back(
+          {user_subject_of(mark),
+           {wire::mirror_cause::none, "this cluster has its own one with that name and other keys "
+                                      "or limits, which stays as it is. "
+                                      "If it is removed here, the link copies the source's"}});
   }
 
   std::map<std::string_view, const wire::exported_user*> users_;
@@ -235,6 +238,69 @@ void weigh_by_rights(user_plan& plan, const std::vector<cluster::mirror::grant>&
     return stays;
   });
   std::ranges::move(removals_in(withheld), std::back_inserter(plan.notes));
+}
+
+// The mark says which keys the link last found on both sides.
+constexpr std::string_view keys_mark_prefix = "keys ";
+wire::mirror_mark keys_mark_of(const wire::exported_user& user) {
+  const auto sum = runtime::fnv1a(user.sha256 + user.password_256 + user.password_512);
+  return {wire::mirror_mark_kind::access_state,
+          std::string{keys_mark_prefix} + std::to_string(sum) + " " + user.name};
+}
+
+std::map<std::string, wire::mirror_mark> keys_marks_by_user(const cluster::mirror::mirrors& table,
+                                                            const std::string& link) {
+  std::map<std::string, wire::mirror_mark> found;
+  for (const auto& each : table.marks_of(link, wire::mirror_mark_kind::access_state))
+    if (each.key.starts_with(keys_mark_prefix))
+      found.emplace(each.key.substr(each.key.find(' ', keys_mark_prefix.size()) + 1), each);
+  return found;
+}
+
+// A user protects the own topics too. So one that was removed here stays removed, and a password
+// that was changed here stays until the source's changes.
+void spare_local_changes(user_plan& plan, const cluster_users& at_source,
+                         const std::map<std::string, wire::mirror_mark>& copied) {
+  std::erase_if(plan.steps, [&](const user_step& step) {
+    const auto known = copied.find(step.mark.key);
+    if (step.removes || step.changes.empty() || step.mark.kind == wire::mirror_mark_kind::quota ||
+        known == copied.end())
+      return false;
+    const auto user =
+        std::ranges::lower_bound(at_source.users, step.mark.key, {}, &wire::exported_user::name);
+    if (!step.creates && keys_mark_of(*user) != known->second)
+      return false;
+    if (plan.notes.size() < 2 * user_notes_max)
+      plan.notes.push_back(
+          {user_subject_of(step.mark),
+           {.detail = "it was changed or removed only here, and is not copied again"}});
+    return true;
+  });
+}
+
+cluster::mirror::call_result<> mark_equal_keys(const std::string& link,
+                                               const cluster_users& at_source,
+                                               const cluster_users& here,
+                                               cluster::mirror::target_cluster& target) {
+  const auto tables = target.tables();
+  if (tables->formats < runtime::migration_level)
+    return {};
+  auto outdated = keys_marks_by_user(tables->table, link);
+  wire::mirror_update changes{.link = link};
+  for (const auto& user : at_source.users) {
+    const auto same =
+        std::ranges::lower_bound(here.users, user.name, {}, &wire::exported_user::name);
+    if (same != here.users.end() && *same == user &&
+        !tables->table.has_mark(link, keys_mark_of(user)))
+      changes.marked.push_back(keys_mark_of(user));
+    else
+      outdated.erase(user.name);
+  }
+  for (const auto& [name, mark] : outdated)
+    changes.unmarked.push_back(mark);
+  if (changes.marked.empty() && changes.unmarked.empty())
+    return {};
+  return target.update(changes).map([](const auto&) {});
 }
 
 tl::unexpected<wire::mirror_error> own_users_failed(const client::failure& why) {
@@ -297,6 +363,8 @@ copy_users(const wire::mirror_link& link, const source_means& means,
   if (!here)
     return tl::unexpected{here.error()};
   auto plan = plan_users(*at_source, *here, tables->table.marks_of(link.name));
+  if (const auto marked = mark_equal_keys(link.name, *at_source, *here, target); !marked)
+    return tl::unexpected{marked.error()};
   // A fail-over may have happened while the source was slow to respond.
   if (!cluster::mirror::access_follows(target.tables()->table, link.name))
     return removals_in(plan);
@@ -306,6 +374,10 @@ copy_users(const wire::mirror_link& link, const source_means& means,
       return own_users_failed(grants.error());
     weigh_by_rights(plan, *grants, target.tables()->table, link.name);
   }
+  if (std::ranges::any_of(target.tables()->table.topics(), [](const auto& each) {
+        return each.second->is_forked() && !each.second->deleted;
+      }))
+    spare_local_changes(plan, *at_source, keys_marks_by_user(tables->table, link.name));
   if (plan.steps.empty())
     return std::move(plan.notes);
 
@@ -333,7 +405,11 @@ copy_users(const wire::mirror_link& link, const source_means& means,
   if (!after.unmarked.empty())
     if (const auto updated = target.update(after); !updated)
       return tl::unexpected{updated.error()};
-  return std::move(plan.notes);
+  return read_own_users(own)
+      .and_then([&](const cluster_users& now) {
+        return mark_equal_keys(link.name, *at_source, now, target);
+      })
+      .map([&] { return std::move(plan.notes); });
 }
 
 } // namespace lance::actors::mirror

@@ -34,8 +34,11 @@ class offset_merger {
       return tl::unexpected{found.error()};
 
     const bool releases = change_.verb == wire::mirror_group_verb::release;
-    const bool stays_own = releases || (origin_.own && is_pinned());
-    const bool has_left = origin_.own && runs_at_source(!stays_own);
+    const bool rolls_back = change_.verb == wire::mirror_group_verb::restore;
+    const bool stays_own = releases || (origin_.own && !rolls_back && is_pinned());
+    // A member at the source holds the clients here back, but only a commit there replaces theirs.
+    source_decides_ = rolls_back || has_moved_at_source(origin_.own && stays_own);
+    const bool has_left = origin_.own && (source_decides_ || (!stays_own && reads_at_source()));
     offsets_merged entry{change_.group, origin_, has_left && planned.response.is_idle, {}, {}};
     planned.response.is_deferred = has_left && !entry.takes_back;
     if (!origin_.own || entry.takes_back)
@@ -82,8 +85,7 @@ class offset_merger {
   };
 
   result<> find_partitions() {
-    if (change_.verb == wire::mirror_group_verb::restore ||
-        change_.sources.size() != change_.offsets.size() ||
+    if (change_.sources.size() != change_.offsets.size() ||
         change_.offsets.size() > copied_offsets_max)
       return fail(errc::invalid_request);
     for (std::size_t at = 0; at < change_.offsets.size(); ++at) {
@@ -125,12 +127,17 @@ class offset_merger {
     });
   }
 
-  [[nodiscard]] bool runs_at_source(bool members_count) const {
+  [[nodiscard]] bool reads_at_source() const {
+    return !change_.empty_at_source && std::ranges::any_of(partitions_, [](const auto& each) {
+      return each.second.row->is_fetched() && !each.second.is_removed();
+    });
+  }
+
+  [[nodiscard]] bool has_moved_at_source(bool only_local_commits) const {
     return std::ranges::any_of(partitions_, [&](const auto& each) {
       const merged_partition& partition = each.second;
-      return partition.row->is_fetched() && !partition.is_removed() &&
-             ((members_count && !change_.empty_at_source) ||
-              (partition.has_moved() && (members_count || is_local_commit(*partition.local))));
+      return partition.row->is_fetched() && !partition.is_removed() && partition.has_moved() &&
+             (!only_local_commits || is_local_commit(*partition.local));
     });
   }
 
@@ -142,7 +149,9 @@ class offset_merger {
     // The copies that version 0.5.0 has stored look like commits.
     if (!follows(*partition.row))
       return !origin_.own && !local->has_source && local->record <= partition.copy.record;
-    return !origin_.own || (entry.takes_back && (!entry.origin.own || partition.has_moved()));
+    if (!origin_.own)
+      return source_decides_ || !local->has_source;
+    return entry.takes_back && (entry.origin.own ? partition.has_moved() : source_decides_);
   }
 
   void merge(const merged_partition& partition, offsets_merged& entry) const {
@@ -192,6 +201,7 @@ class offset_merger {
   const wire::mirror_group_change& change_;
   const group_table::group_state* group_;
   group_origin origin_;
+  bool source_decides_ = false;
   std::map<topic_partition, merged_partition> partitions_;
 };
 

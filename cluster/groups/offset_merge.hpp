@@ -15,7 +15,8 @@ struct planned_merge {
   wire::mirror_merged_group response{};
 };
 
-/// Plans a change of the link that has the flag `merges`. Errors: forward_failed, if these tables
+/// Plans a change of the link that has the flag `merges`. Its verb `restore` ends a rollback: the
+/// group is a copy again. Errors: forward_failed, if these tables
 /// lack one of its topics; invalid_request; throttled, at a bound of the table.
 [[nodiscard]] result<planned_merge> merge_offsets(const group_table& groups,
                                                   const mirror::mirror_tables& tables,

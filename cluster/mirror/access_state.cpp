@@ -1,4 +1,6 @@
 #include "cluster/mirror/access_state.hpp"
+#include "cluster/mirror/mirrors_chunks.hpp"
+#include "runtime/fnv.hpp"
 
 #include <algorithm>
 
@@ -41,6 +43,26 @@ bool access_follows(const mirrors& table, std::string_view link) {
 
 bool access_would_follow(const mirrors& table, std::string_view link) {
   return access_follows(table, link) || table.has_mark(link, access_resumed());
+}
+
+std::string former_link_of(std::string_view source_cluster) {
+  return "~" + std::to_string(runtime::fnv1a(source_cluster));
+}
+
+bool is_former_link(std::string_view name) noexcept {
+  return name.starts_with('~');
+}
+
+void plan_moved_marks(const mirrors& table, const std::string& from, const std::string& to,
+                      std::vector<mirror_entry>& entries) {
+  auto marks = table.marks_of(from);
+  std::erase_if(marks, [](const wire::mirror_mark& each) {
+    return each.kind > wire::mirror_mark_kind::access_state || each == access_ended() ||
+           each == access_resumed();
+  });
+  for (const auto& some : in_entry_chunks(marks))
+    entries.insert(entries.begin(),
+                   {mirror_marks_changed{to, some, {}}, mirror_marks_changed{from, {}, some}});
 }
 
 void plan_access_state(const mirrors& table, const wire::mirror_link& link,

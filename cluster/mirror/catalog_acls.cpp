@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t left_out_notes_max = 20;
 
 void note_left_out(compared_grants& to, const std::string& detail, bool blocks) {
-  if (to.notes.size() < left_out_notes_max)
+  if (to.notes.size() < (blocks ? 2 : 1) * left_out_notes_max)
     to.notes.push_back({"acls", {.detail = wire::mirror_text(detail)}, blocks});
 }
 
@@ -29,11 +29,16 @@ void select_acl(compared_grants& to, const wire::acl& entry, const mirrors& tabl
                   true);
   } else if (entry == fence_of(entry.name) &&
              !runtime::planted(runtime::plant::mirror_fence_copied)) {
-    if (const auto* row = table.find_topic(entry.name); row == nullptr || !row->fenced)
+    const auto* row = table.find_topic(entry.name);
+    if (to.state.present.contains(entry))
+      to.state.at_source.insert(entry);
+    else if (row == nullptr || !row->fenced)
       note_left_out(to,
                     "the DENY of Write for User:* on " + entry.name +
-                        " is left out, because the fence of a cut-over has this form",
-                    false);
+                        " is left out, because the fence of a cut-over has this form. Remove it at "
+                        "the source if it is a fence. If the topic is to stay read-only: " +
+                        grant_command(entry, true),
+                    row != nullptr && !row->is_forked());
   } else {
     to.state.at_source.insert(entry);
   }
@@ -119,16 +124,17 @@ call_result<compared_grants> compare_grants(const std::string& link,
   if (!local)
     return tl::unexpected{local.error()};
   const auto after = target.tables();
+  found.state.present = {present->begin(), present->end()};
   for (const auto& each : *at_source)
     if (const auto* entry = std::get_if<wire::acl>(&each))
       select_acl(found, *entry, after->table);
     else
       select_rule(found, each);
   auto& state = found.state;
-  state.present = {present->begin(), present->end()};
-  for (const auto& mark : before->table.marks_of(link))
-    if (auto one = marked_grant(mark))
-      state.marked.insert(*std::move(one));
+  for (const auto& owner : {link, former_link_of(upcoming.cluster)})
+    for (const auto& mark : before->table.marks_of(owner))
+      if (auto one = marked_grant(mark))
+        state.marked.insert(*std::move(one));
   sort_topics(state, after->table, link, upcoming, *local);
   // The end is stored with the next row, unless the operator has asked for that topic.
   state.has_ended = state.following.empty() ? !access_follows(after->table, link)
@@ -152,8 +158,15 @@ call_result<std::vector<wire::mirror_note>> copy_acls(const std::string& link,
     if (const auto updated = target.update({.link = link, .marked = grant_marks(plan.marked)});
         !updated)
       return tl::unexpected{updated.error()};
-    if (const auto changed = target.change_grants(plan.added, plan.removed); !changed)
+    if (const auto changed = target.change_grants(plan.added, plan.removed); !changed) {
+      // A marked grant that is absent counts as removed by the operator.
+      if (const auto present = target.grants()) {
+        const std::set<grant> stored{present->begin(), present->end()};
+        std::erase_if(plan.added, [&](const grant& each) { return stored.contains(each); });
+        (void)target.update({.link = link, .unmarked = grant_marks(plan.added)});
+      }
       return tl::unexpected{changed.error()};
+    }
   }
   if (!plan.unmarked.empty())
     if (const auto updated = target.update({.link = link, .unmarked = grant_marks(plan.unmarked)});

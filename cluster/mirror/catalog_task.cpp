@@ -100,8 +100,7 @@ struct catalog_task::state {
         "access",
         {.detail = "users, and rights on groups, ceased to follow the source when all topics were "
                    "own. They follow again if " +
-                   std::string{row->acls ? "--acls" : "--users"} +
-                   " is switched off and on, which also brings back what was removed only here"}};
+                   std::string{row->acls ? "--acls" : "--users"} + " is switched off and on"}};
   }
 };
 

@@ -55,7 +55,7 @@ class grant_planner {
         plan_.marked.push_back(each);
     }
     for (const auto& each : state_.marked) {
-      if (wanted_.contains(each))
+      if (wanted_.contains(each) || was_revoked_here(each))
         continue;
       plan_.unmarked.push_back(each);
       if (state_.present.contains(each))
@@ -106,7 +106,22 @@ class grant_planner {
            (is_shared(grantee) && !lacking_denials_.empty());
   }
 
+  // The mark stays, so that the next wave does not bring the right back.
+  [[nodiscard]] bool was_revoked_here(const grant& one) const {
+    return !state_.forked.empty() && !is_on_topics(one) && !is_denial(one) &&
+           state_.marked.contains(one) && state_.at_source.contains(one) &&
+           !state_.present.contains(one);
+  }
+
   void follow(const grant& one) {
+    if (was_revoked_here(one)) {
+      if (!state_.has_ended)
+        plan_.notes.push_back({"acls",
+                               {.detail = "a right of " + wire::mirror_text(grantee_of(one), 255) +
+                                          " on groups or transactional ids was removed only here, "
+                                          "and is not copied again"}});
+      return;
+    }
     const bool admits_application = !is_on_topics(one) && !is_denial(one) && !state_.has_ended;
     if (admits_application && !state_.present.contains(one) && needs_denial(grantee_of(one))) {
       plan_.notes.push_back(

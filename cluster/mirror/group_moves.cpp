@@ -73,10 +73,10 @@ class group_rollback {
       return refusal("this is not the name of a consumer group");
     auto here = inspect();
     // The group may have run at the source since it last ran here, and that must not be undone.
-    if (here && !here->own.empty())
-      here = require_stopped(*here).and_then([this] { return merge(); }).and_then([this] {
-        return inspect();
-      });
+    if (here)
+      here = require_stopped(*here)
+                 .and_then([this] { return merge(wire::mirror_group_verb::copy); })
+                 .and_then([this] { return inspect(); });
     auto offsets = here.and_then([&](const auto&) {
       return target_.offsets_of_groups({&group_, 1}, topics);
     });
@@ -91,12 +91,22 @@ class group_rollback {
     std::erase_if(*offsets, [&](const auto& each) {
       return copied.contains({each.topic, each.partition});
     });
-    if (here->own.empty() || offsets->empty())
-      return std::size_t{0};
-    return fit_to_source(*offsets)
-        .and_then([&] { return source_.commit(*offsets); })
-        .and_then([this] { return merge(); })
-        .map([&] { return offsets->size(); });
+    auto done = offsets->empty()
+                    ? call_result<>{}
+                    : fit_to_source(*offsets).and_then([&] { return source_.commit(*offsets); });
+    return done.and_then([this] { return merge(wire::mirror_group_verb::restore); }).map([&] {
+      return offsets->size();
+    });
+  }
+
+  /// Returns a topic outside the link in which the group has offsets here, or an empty text.
+  std::string other_topic(const std::vector<std::string>& topics) {
+    auto others = target_.topic_names().value_or(std::vector<std::string>{});
+    std::erase_if(others,
+                  [&](const auto& each) { return std::ranges::binary_search(topics, each); });
+    std::ranges::sort(others);
+    const auto offsets = target_.offsets_of_groups({&group_, 1}, others);
+    return offsets && !offsets->empty() ? offsets->front().topic : std::string{};
   }
 
  private:
@@ -117,19 +127,23 @@ class group_rollback {
       return refusal("it has members or an open transaction here. Stop it, and repeat the command");
     return source_.members({&group_, 1}).front().and_then([](std::uint32_t count) -> call_result<> {
       if (count > 0)
-        return refusal("it has members at the source, which continue from the offsets there");
+        return refusal(
+            "it has members at the source, which continue from the offsets there. Stop them first");
       return {};
     });
   }
 
-  call_result<> merge() {
+  call_result<> merge(wire::mirror_group_verb verb) {
     if (tables_->table.link_of_group(group_) != tables_->table.find_link(link_.name))
       return {};
     const auto offsets = source_.group_offsets({&group_, 1}, true).front();
     if (!offsets)
       return tl::unexpected{offsets.error()};
     auto fitted = fit_group_offsets(link_, *tables_, source_, target_, {&*offsets, 1});
+    if (fitted.front().offsets.empty()) // A mistyped name must not become a group.
+      return {};
     auto change = copy_of(group_, std::move(fitted.front()), *tables_, true);
+    change.verb = verb;
     change.empty_at_source = true;
     return send_group_changes(link_.name, target_, {std::move(change)}).map([](const auto&) {});
   }
@@ -177,7 +191,8 @@ call_result<wire::mirror_survey> roll_back_groups(const wire::mirror_link& link,
       topics.push_back(name);
   wire::mirror_survey done{.source_cluster = link.source_cluster};
   for (const auto& group : groups) {
-    const auto count = group_rollback{link, group, source, target}.run(topics);
+    group_rollback rollback{link, group, source, target};
+    const auto count = rollback.run(topics);
     auto& note = done.notes.emplace_back(wire::mirror_note{wire::mirror_text("group " + group)});
     note.blocks = !count;
     done.groups += count ? 1U : 0U;
@@ -188,6 +203,8 @@ call_result<wire::mirror_survey> roll_back_groups(const wire::mirror_link& link,
     else
       note.error.detail = "committed " + std::to_string(*count) +
                           (*count == 1 ? " offset" : " offsets") + " at the source";
+    if (const auto other = count ? rollback.other_topic(topics) : std::string{}; !other.empty())
+      note.error.detail += ". It also reads " + other + ", whose records and offsets stay here";
   }
   return done;
 }

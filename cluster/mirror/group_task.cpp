@@ -287,6 +287,10 @@ group_task::state::plan(const std::string& name, fitted_group group, const link_
   bool moves = false;
   if (progress.wanted_ns || runtime::planted(plant::mirror_idle_group_owned)) {
     auto obstacle = progress.obstacle(group, stage, now_ns);
+    // The source may have deleted the group. Only the response to a copy tells what is left here.
+    if (obstacle.empty() && merges && stage.has_following && at_source.empty() &&
+        progress.sent_ns == 0)
+      obstacle = "its offsets here have not been compared with the source yet";
     // Only a release needs stable offsets. A busy group with transactions never has them.
     if (obstacle.empty() && !progress.has_members && progress.may_read_link)
       if (const auto stable = source.group_offsets({&name, 1}, true).front();
@@ -324,8 +328,10 @@ void group_task::state::send(std::vector<wire::mirror_group_change> changes, std
     sent.emplace_back(each.group, each.verb);
   auto response = send_group_changes(link, target, std::move(changes));
   if (!response) {
-    for (const auto& [name, verb] : sent)
+    for (const auto& [name, verb] : sent) {
       groups[name].sent_sum.reset();
+      groups[name].sent_ns = 0;
+    }
     note("groups", response.error());
     return repeat_round();
   }

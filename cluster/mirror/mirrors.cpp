@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "cluster/entries/entry_layout.hpp"
+#include "cluster/mirror/access_state.hpp"
 #include "cluster/mirror/mirrors_chunks.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "runtime/plant.hpp"
@@ -58,7 +59,7 @@ struct mirror_entry_check {
     return wire::valid_topic_name(entry.row.name) && entry.row.revision > 0;
   }
   bool operator()(const mirror_marks_changed& entry) const {
-    return wire::valid_mirror_name(entry.link);
+    return wire::valid_mirror_name(entry.link) || is_former_link(entry.link);
   }
   bool operator()(const mirror_offsets_saved& entry) const { return !entry.offsets.empty(); }
 };
@@ -118,7 +119,7 @@ result<> mirrors::change(const mirror_topic_kept& entry) {
 result<> mirrors::change(const mirror_marks_changed& entry) {
   if (entry.marked.empty() && entry.unmarked.empty())
     return {};
-  if (find_link(entry.link) == nullptr)
+  if (find_link(entry.link) == nullptr && !is_former_link(entry.link))
     return fail(errc::fenced);
   const auto found = marks_.find(entry.link);
   auto all = mirror_union(found == marks_.end() ? nullptr : found->second.get(), entry.marked,

@@ -225,7 +225,11 @@ mirrors::plan_change(const wire::change_mirror_request& asked, const metadata& t
   if (asked.verb == wire::mirror_verb::set)
     return plan_link_settings(*this, *link, asked.link).map(with_access_state);
   if (asked.verb == wire::mirror_verb::remove)
-    return plan_link_removal(*this, link->name, topics);
+    return plan_link_removal(*this, link->name, topics).map([&](planned_change change) {
+      if (is_upgraded && !link->source_cluster.empty())
+        plan_moved_marks(*this, link->name, former_link_of(link->source_cluster), change.entries);
+      return change;
+    });
   const auto selected = topics_selected(*this, asked, topics);
   if (!selected)
     return tl::unexpected{selected.error()};
@@ -256,6 +260,7 @@ mirrors::plan_update(const wire::mirror_update& asked, const metadata& topics,
     auto row = *link;
     ++row.revision;
     row.source_cluster = asked.source_cluster;
+    plan_moved_marks(*this, former_link_of(row.source_cluster), row.name, entries);
     entries.emplace_back(mirror_link_kept{std::move(row)});
   }
   for (auto& some : in_entry_chunks(asked.marked))

@@ -21,6 +21,20 @@ void mirror_reports::take(const wire::mirror_report& report, const mirrors& tabl
     if (link.refused_ns.size() < refused_names_max || link.refused_ns.contains(name))
       link.refused_ns[name] = now_ns;
   link.reported_ns[report.node] = now_ns;
+  // A node that has ended may have forwarded batches that it never reported, so the search for
+  // direct writes begins again.
+  const auto silent = std::erase_if(
+      link.reported_ns, [&](const auto& each) { return now_ns > each.second + away_ns; });
+  const bool has_restarted = std::ranges::any_of(report.additions, [](const auto& each) {
+    return each.forwarding.empty() && each.groups.empty();
+  });
+  if (silent > 0 || has_restarted)
+    for (auto& [name, heard] : topics_)
+      if (const auto* row = row_of(name); row != nullptr && row->forwards()) {
+        heard.observed_ns = 0;
+        for (auto& [number, partition] : heard.partitions)
+          partition.writes = {};
+      }
   for (const auto& addition : report.additions) {
     if (!addition.groups.empty())
       link.groups = addition.groups.front();
@@ -57,8 +71,7 @@ std::uint64_t mirror_reports::settled_ns(const std::string& link, std::uint64_t 
   constexpr std::uint64_t response_delay_ns = 900 * ms_in_ns;
   auto oldest_ns = now_ns;
   for (const auto& [node, reported_ns] : links_.at(link).reported_ns)
-    if (now_ns <= reported_ns + away_ns)
-      oldest_ns = std::min(oldest_ns, reported_ns);
+    oldest_ns = std::min(oldest_ns, reported_ns);
   return oldest_ns - std::min(oldest_ns, response_delay_ns);
 }
 

@@ -170,7 +170,8 @@ call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& ask
     return plan;
   }
   if (const auto ends = validate_source_ends(*row, *destination); !ends && asked.renumber)
-    remark(ends.error().detail);
+    remark(ends.error().detail + ". A group that has not read the source's own records resumes at "
+                                 "them, and repeats the returned ones");
   else if (!ends)
     note(ends.error(), true);
   return_scan scan{*row, logs, asked.renumber};

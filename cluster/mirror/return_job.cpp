@@ -27,6 +27,33 @@ wire::mirror_error open_transaction_error(const source_partition& at) {
           partition_text(at) + " has an open transaction here: stop the transactional producers"};
 }
 
+// The source's own records lie before the returned ones. A group that has not read them there goes
+// back to them, and so repeats the returned records that it has read here.
+call_result<> keep_unread_tails(std::vector<wire::mirror_offset>& offsets,
+                                const wire::mirror_topic& before, const wire::mirror_topic& after,
+                                source_cluster& source) {
+  std::map<std::string, call_result<std::vector<wire::mirror_offset>>> at_source;
+  for (auto& each : offsets) {
+    const auto tail_end = before.partitions[each.partition].return_base;
+    auto unread = after.partitions[each.partition].parted;
+    if (unread >= std::min(tail_end, each.offset))
+      continue;
+    const auto [known, is_new] = at_source.try_emplace(each.group);
+    auto& there = known->second;
+    if (is_new)
+      there = source.group_offsets({&each.group, 1}, false).front();
+    if (!there && there.error().cause != wire::mirror_cause::not_authorized)
+      return tl::unexpected{there.error()};
+    if (there)
+      for (const auto& committed : *there)
+        if (committed.topic == each.topic && committed.partition == each.partition)
+          unread = std::max(unread, committed.offset);
+    if (unread < tail_end)
+      each.offset = unread;
+  }
+  return {};
+}
+
 } // namespace
 
 return_job::return_job(wire::mirror_topic row, std::vector<log_id> logs, source_cluster& source,
@@ -249,6 +276,9 @@ call_result<> return_job::finish() {
   std::erase_if(*offsets, [&](const auto& each) { return each.partition >= logs_.size(); });
   for (auto& each : *offsets)
     each.offset = sender_->translate(each.partition, each.offset);
+  if (row_.order.renumber)
+    if (auto kept = keep_unread_tails(*offsets, row_, next, source_); !kept)
+      return kept;
   if (auto committed = commit_offsets(*offsets); !committed)
     return committed;
   next.fenced = false;

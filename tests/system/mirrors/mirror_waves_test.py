@@ -5,8 +5,8 @@
 import concurrent.futures
 import shlex
 
-from tests.kafka.mirror_sites import HANG_SECONDS, LOADING, PATIENCE, ROOT
-from tests.kafka.raw_line import DENY, PREFIXED, TOPIC, acl
+from tests.kafka.mirror_sites import HANG_SECONDS, LOADING, PATIENCE, ROOT, fence
+from tests.kafka.raw_line import DENY, GROUP, PREFIXED, TOPIC, acl
 from tests.system.lib import harness
 from tests.system.lib.mirror_pair import Pair, numbered
 from tests.system.lib.waiting import wait_for
@@ -95,6 +95,37 @@ class Groups(Waves):
         self.operate("cutover", "--fence", "none", "--force")
         self.assertIn("gets no more records", self.check(code=1).errors)
 
+    def test_a_member_at_the_source_replaces_no_commit(self):
+        self.source.commit(self.group, self.name, 2)
+        self.follow()
+        self.site.commit(self.group, self.name, 6)
+        self.group_status(self.group, "own")
+        member = self.source.join(self.group, self.name)
+        self.group_status(self.group, "copied")
+        self.source.leave(self.group, member)
+        self.site.lnc("mirror", "rollback", self.name, self.group)
+        self.assertEqual(self.source.position(self.group, self.name)[0], 6)
+
+    def test_a_rollback_makes_a_copy_also_of_a_group_with_a_local_topic(self):
+        self.follow()
+        self.site.create(retries := "retries-" + self.name)
+        self.site.commit(self.group, self.name, 6)
+        self.site.commit(self.group, retries, 0)
+        self.assertIn(retries, self.site.lnc("mirror", "rollback", self.name, self.group).text)
+        self.source.join(self.group, self.name)
+        self.assertEqual(self.site.try_commit(self.group, self.name, 7), LOADING)
+
+    def test_a_return_skips_none_of_the_records_that_only_the_source_has(self):
+        self.source.commit(self.group, self.name, 10)
+        self.follow()
+        self.operate("failover")
+        self.source.write(self.name, numbered(10, 5))
+        self.site.write(self.name, numbered(15, 2))
+        self.site.commit(self.group, self.name, 12)
+        self.operate("return", "--renumber")
+        self.assertEqual([side.position(self.group, self.name)[0] for side in (self.source, self.site)],
+                         [10, 10])
+
     def test_status_says_why_a_group_waits_or_is_not_copied(self):
         self.source.join(self.group, self.name)
         self.source.commit("forgotten", self.name, 1)
@@ -126,12 +157,12 @@ class Rights(Waves):
         self.operate("cutover", "--force")
         self.source.revoke(by_prefix)
         self.source.grant(acl("guest", "Write", TOPIC, self.name, PREFIXED))
-        (revocation,) = self.commands()
+        (revocation,) = [each for each in self.commands() if self.name in each]
         self.assertEqual([self.may(self.site, user, "produce", topic) for user in ("shop", "guest")
                           for topic in (self.name, later)], [True, False, False, True])
         self.site.lnc(*revocation)
-        self.assertEqual((self.commands(), self.may(self.site, "shop", "produce", self.name)),
-                         ([], False))
+        self.assertNotIn(revocation, self.commands())
+        self.assertFalse(self.may(self.site, "shop", "produce", self.name))
 
     def test_a_deny_arrives_before_its_topic(self):
         self.fill()
@@ -180,6 +211,42 @@ class Rights(Waves):
         self.assertIn(["token", "revoke", "moved", "--cluster"], self.commands())
         users = self.site.lnc("token", "list", "--cluster").text
         self.assertEqual(("moved" in users, "moving" in users), (True, False))
+
+    def test_a_new_link_removes_what_was_revoked_since_the_rehearsal(self):
+        self.fill()
+        self.source.grant(right := acl("rehearsed", "Read", TOPIC, self.name))
+        self.follow("--acls")
+        self.site.lnc("mirror", "set", self.name, "--topics", "none")
+        self.site.lnc("topic", "delete", self.name, "--yes")
+        self.site.lnc("mirror", "delete", self.name, "--yes")
+        self.source.revoke(right)
+        self.assertIn(right, self.site.acls())
+        self.follow("--acls")
+        self.assertNotIn(right, self.site.acls())
+
+    def test_the_next_wave_restores_nothing_that_was_removed_here(self):
+        self.fill()
+        self.source.create(later := "later-" + self.name)
+        self.source.lnc("token", "create", "dismissed", "--cluster")
+        self.source.grant(right := acl("dismissed", "Read", GROUP, "readers"))
+        self.follow("--acls", "--users")
+        self.operate("cutover", "--force")
+        self.site.lnc("token", "revoke", "dismissed", "--cluster")
+        self.site.revoke(right)
+        self.site.lnc("mirror", "set", self.name, "--topics", f"{self.name},{later}")
+        self.site.wait_state(self.name, later, "following")
+        self.site.wait_copied(self.name)
+        self.assertNotIn(right, self.site.acls())
+        self.assertNotIn("dismissed", self.site.lnc("token", "list", "--cluster").text)
+
+    def test_a_read_only_topic_fails_the_check_until_it_is_so_here(self):
+        self.fill()
+        self.source.grant(fence(self.name))
+        self.follow("--acls")
+        self.assertIn("read-only", self.check(code=1).errors)
+        self.site.lnc(*next(each for each in self.commands() if self.name in each))
+        self.assertNotIn("read-only", self.check(None).errors)
+        self.assertIn(fence(self.name), self.site.acls())
 
     def test_status_hides_what_the_caller_may_not_describe(self):
         self.fill()
