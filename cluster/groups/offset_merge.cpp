@@ -151,7 +151,10 @@ class offset_merger {
       return !origin_.own && !local->has_source && local->record <= partition.copy.record;
     if (!origin_.own)
       return source_decides_ || !local->has_source;
-    return entry.takes_back && (entry.origin.own ? partition.has_moved() : source_decides_);
+    // Without an earlier offset of the source, no later change would show this advance.
+    const bool has_advanced = !local->has_source && partition.source_is_ahead();
+    return entry.takes_back &&
+           (entry.origin.own ? partition.has_moved() : source_decides_ || has_advanced);
   }
 
   void merge(const merged_partition& partition, offsets_merged& entry) const {
