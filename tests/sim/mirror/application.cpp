@@ -62,24 +62,25 @@ auto application::promise_here(const partition_name& at) const -> start_promise 
   const auto created_ms = migration_.absent_ms.at(at.first);
   // An offset at the source is lowered to the fork, even if it counts returned records.
   const bool is_portable = !last && !migration_.returned.contains(at.first);
-  const bool is_forced = migration_.is_forced;
+  // While the source is away, a link with an own topic releases the groups of which it has no copy.
+  const bool is_forced =
+      migration_.is_forced || (deleted_ms_ > status_at_join_ms_ && !migration_.forked.empty());
+  const bool was_own = was_rolled_back_ || was_forced_;
   if (!world_.is_upgraded() || migration_.status_ms < world_.upgraded_ms ||
       joined_ms_ < world_.upgraded_ms) {
-    const bool is_first =
-        is_portable && !was_rolled_back_ && !is_forced && created_ms < stopped_ms_;
+    const bool is_first = is_portable && !was_own && !is_forced && created_ms < stopped_ms_;
     return {is_first, is_first};
   }
   const bool is_checked = status_at_join_ms_ > std::max(stopped_ms_, created_ms);
-  const bool is_held =
-      !is_forced && (!was_rolled_back_ || (migration_.forked.empty() &&
-                                           status_at_join_ms_ > std::max(started_ms_, created_ms)));
+  const bool follows_again = migration_.forked.empty() && !resets_to_start_ &&
+                             status_at_join_ms_ > std::max(started_ms_, created_ms);
+  const bool is_held = !is_forced && (!was_own || follows_again);
   const bool has_forked = migration_.forked.contains(at.first);
   // The link cannot tell that an offset has moved if the source had none before.
   const bool keeps_commits = has_forked || (resets_to_start_ && !migration_.forked.empty());
   const bool is_exact =
       is_portable && (is_checked || is_held) && !(was_rolled_back_ && keeps_commits);
-  return {is_checked || !is_forced, is_exact,
-          is_exact && was_merged_ && !was_rolled_back_ && !has_forked && !is_forced};
+  return {is_checked || !is_forced, is_exact, is_exact && was_merged_ && !was_own && !has_forked};
 }
 
 void application::start(const partition_name& at, std::int64_t offset, start_promise promise) {
@@ -144,6 +145,7 @@ void application::read(const partition_name& at) {
 }
 
 void application::tick() {
+  was_forced_ = was_forced_ || migration_.is_forced;
   if (!world_.one_in(5))
     return;
   if (phase_ == phase::joining && world_.now_ms >= joins_ms_ && home_.groups.join(name_)) {
@@ -251,6 +253,7 @@ void application::delete_copy() {
     return;
   world_.note("operator: " + name_ + " deleted here");
   world_.count(counted::local_group);
+  deleted_ms_ = world_.now_ms;
 }
 
 } // namespace lance::sim::mirror

@@ -16,7 +16,7 @@ namespace lance::sim::mirror {
 struct migration_state {
   std::int64_t status_ms = 0; ///< The last status that has completed was asked for at this time.
   bool is_forced = false;     ///< A topic was failed over, or taken with its groups.
-  std::set<std::string> forked{};                  ///< Topics that are own, or have been.
+  std::set<std::string> forked{};                  ///< Topics whose logs have been sealed.
   std::set<std::string> returned{};                ///< Topics whose return has begun.
   std::map<std::string, std::int64_t> absent_ms{}; ///< Last time at which each topic was not here.
 };
@@ -87,9 +87,11 @@ class application {
   std::int64_t started_ms_ = 0; // Last start at the source.
   std::int64_t stopped_ms_ = 0; // Last stop at the source.
   std::int64_t joined_ms_ = 0;  // First join here after that stop, or 0.
+  std::int64_t deleted_ms_ = 0; // Last deletion of the group here.
   std::int64_t status_at_join_ms_ = 0;
   bool was_merged_ = false; // A status at format level 6 had completed before that stop.
   bool was_rolled_back_ = false;
+  bool was_forced_ = false; // Also by an earlier link.
   // The source has other offsets than those at which the application started here: it has joined
   // before they were copied, or a return or a failed rollback has committed them. If the group is
   // idle when the link sees them, it counts as rolled back, and its commits are replaced.

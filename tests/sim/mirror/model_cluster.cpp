@@ -5,6 +5,7 @@
 #include "cluster/metadata/duties.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "runtime/check.hpp"
+#include "wire/known_settings.hpp"
 
 namespace lance::sim::mirror {
 
@@ -144,10 +145,13 @@ bool model_cluster::delete_topic(const std::string& name) {
   return true;
 }
 
-bool model_cluster::change_setting(const std::string& topic, const wire::topic_setting& setting) {
+bool model_cluster::change_retention(const std::string& topic, const wire::topic_setting& setting) {
   const auto* known = find(topic);
   wire::topic_change_request request{.name = topic, .policy = {}};
   request.policy.settings = {setting};
+  auto& limit = setting.name == wire::retention_ms_setting ? request.policy.max_age_secs
+                                                           : request.policy.max_bytes;
+  limit = wire::retention_limit_of(setting.name, setting.value);
   if (known == nullptr || !cluster::mirror::why_not_changed(table_, *known, request.policy).empty())
     return false;
   const auto planned = cluster::plan_topic_change(facts(), known->id, request);

@@ -45,7 +45,7 @@ class model_cluster {
   /// Returns whether the operator's command has changed the table.
   bool change(const wire::change_mirror_request& asked);
   bool delete_topic(const std::string& name);
-  bool change_setting(const std::string& topic, const wire::topic_setting& setting);
+  bool change_retention(const std::string& topic, const wire::topic_setting& setting);
   void finish_upgrade();
   /// Sends a client's batch to the source, and keeps its offsets for the node's next report.
   produce_answer forward(std::size_t node, const cluster::mirror::source_partition& to,

@@ -136,6 +136,8 @@ void procedures::observe_topics() {
       migration_.absent_ms[name] = world_.now_ms;
     else if (!row->is_fetched() && !row->is_forked())
       settings_changed_ms_ = world_.now_ms;
+    if (topic != nullptr && row->step == wire::mirror_step::stopping)
+      migration_.forked.insert(name);
     if (topic == nullptr || !row->is_forked()) {
       if (own_settings_.erase(name) > 0)
         settings_changed_ms_ = world_.now_ms;
@@ -285,7 +287,7 @@ void procedures::change_configuration() {
     settings_changed_ms_ = world_.now_ms;
     world_.note("source: " + topic + " " + setting.name + "=" + setting.value);
     world_.count(counted::source_setting);
-  } else if (home_.change_setting(topic, setting) && own_settings_.contains(topic)) {
+  } else if (home_.change_retention(topic, setting) && own_settings_.contains(topic)) {
     own_settings_[topic] = home_.find(topic)->policy.settings;
     world_.count(counted::local_setting);
   }
