@@ -122,6 +122,9 @@ TEST_CASE_METHOD(returning_sides, "return: renumbering translates offsets, and r
   near.commit("inside", 4);
   near.commit("marker", 6);
   near.commit("end", 9);
+  near.commit("without-tail", 9);
+  for (const auto* group : {"inside", "marker", "end"}) // These have read the source's own record.
+    far.its_groups[group].offsets.push_back({group, near.row().name, 0, 4});
   far.lost_answers = 1;
   order_return(true);
   lead(1);
@@ -141,6 +144,7 @@ TEST_CASE_METHOD(returning_sides, "return: renumbering translates offsets, and r
   CHECK(near.offset_of("inside") == 5);
   CHECK(near.offset_of("marker") == 6);
   CHECK(near.offset_of("end") == 7);
+  CHECK(near.offset_of("without-tail") == 3);
   CHECK_FALSE(
       group_waits(near.known.table, "end", near.groups.origin_of("end"), group_access::commit));
 }
