@@ -34,11 +34,9 @@ class offset_merger {
       return tl::unexpected{found.error()};
 
     const bool releases = change_.verb == wire::mirror_group_verb::release;
-    const bool rolls_back = change_.verb == wire::mirror_group_verb::restore;
-    const bool stays_own = releases || (origin_.own && !rolls_back && is_pinned());
-    // A member at the source holds the clients here back, but only a commit there replaces theirs.
-    source_decides_ = rolls_back || has_moved_at_source(origin_.own && stays_own);
-    const bool has_left = origin_.own && (source_decides_ || (!stays_own && reads_at_source()));
+    const bool stays_own = releases || (origin_.own && !rolls_back() && is_pinned());
+    const bool has_left = origin_.own && (rolls_back() || has_moved_at_source(stays_own) ||
+                                          (!stays_own && reads_at_source()));
     offsets_merged entry{change_.group, origin_, has_left && planned.response.is_idle, {}, {}};
     planned.response.is_deferred = has_left && !entry.takes_back;
     if (!origin_.own || entry.takes_back)
@@ -149,12 +147,17 @@ class offset_merger {
     // The copies that version 0.5.0 has stored look like commits.
     if (!follows(*partition.row))
       return !origin_.own && !local->has_source && local->record <= partition.copy.record;
-    if (!origin_.own)
-      return source_decides_ || !local->has_source;
-    // Without an earlier offset of the source, no later change would show this advance.
-    const bool has_advanced = !local->has_source && partition.source_is_ahead();
-    return entry.takes_back &&
-           (entry.origin.own ? partition.has_moved() : source_decides_ || has_advanced);
+    if (origin_.own && !entry.takes_back)
+      return false;
+    // Without an earlier offset of the source, no later change would show an advance.
+    if (!local->has_source && (!origin_.own || (!entry.origin.own && partition.source_is_ahead())))
+      return true;
+    // Another job with this group's name may still work on other partitions at the source.
+    return rolls_back() || partition.has_moved();
+  }
+
+  [[nodiscard]] bool rolls_back() const noexcept {
+    return change_.verb == wire::mirror_group_verb::restore;
   }
 
   void merge(const merged_partition& partition, offsets_merged& entry) const {
@@ -204,7 +207,6 @@ class offset_merger {
   const wire::mirror_group_change& change_;
   const group_table::group_state* group_;
   group_origin origin_;
-  bool source_decides_ = false;
   std::map<topic_partition, merged_partition> partitions_;
 };
 

@@ -14,9 +14,10 @@ namespace {
 
 constexpr std::size_t left_out_notes_max = 20;
 
-void note_left_out(compared_grants& to, const std::string& detail, bool blocks) {
-  if (to.notes.size() < (blocks ? 2 : 1) * left_out_notes_max)
-    to.notes.push_back({"acls", {.detail = wire::mirror_text(detail)}, blocks});
+void note_left_out(compared_grants& to, const std::string& detail, bool blocks,
+                   const std::string& subject = "acls") {
+  if (blocks || to.notes.size() < left_out_notes_max)
+    to.notes.push_back({subject, {.detail = wire::mirror_text(detail)}, blocks});
 }
 
 void select_acl(compared_grants& to, const wire::acl& entry, const mirrors& table) {
@@ -38,7 +39,8 @@ void select_acl(compared_grants& to, const wire::acl& entry, const mirrors& tabl
                         " is left out, because the fence of a cut-over has this form. Remove it at "
                         "the source if it is a fence. If the topic is to stay read-only: " +
                         grant_command(entry, true),
-                    row != nullptr && !row->is_forked());
+                    row != nullptr && !row->is_forked(),
+                    row != nullptr ? "topic " + row->name : "acls");
   } else {
     to.state.at_source.insert(entry);
   }

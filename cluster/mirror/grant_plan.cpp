@@ -35,6 +35,9 @@ class grant_planner {
     for (const auto& each : state.at_source)
       if (has_pattern(each) || std::holds_alternative<rule_grant>(each))
         wider_.emplace(grantee_of(each), &each);
+    for (const auto& each : state.shown_as_acls)
+      if (has_pattern(each) && !is_denial(each))
+        wider_.emplace(grantee_of(each), &each);
     for (const auto& each : state.at_source)
       if (is_denial(each) && !is_on_topics(each) && !state.present.contains(each) &&
           is_frozen(each))
@@ -193,6 +196,7 @@ class grant_planner {
   void shorten_notes() {
     auto& notes = plan_.notes;
     std::ranges::stable_partition(notes, &wire::mirror_note::blocks);
+    notes.erase(std::unique(notes.begin(), notes.end()), notes.end());
     if (notes.size() <= grant_notes_max)
       return;
     const auto more = std::to_string(notes.size() - grant_notes_max);

@@ -65,6 +65,7 @@ using offset_lists = std::span<const std::vector<wire::mirror_offset>>;
 struct group_log_ends {
   source_partition at{};
   std::int64_t greatest_offset = -1;
+  std::int64_t first = 0; ///< `--since` may have left out the records before this offset.
   std::int64_t end = -1;
   std::optional<std::int64_t> source_end{}; ///< It is read only if an offset lies beyond `end`.
 };
@@ -76,7 +77,8 @@ std::map<log_id, group_log_ends> read_log_ends(const wire::mirror_link& link,
   std::vector<log_id> logs;
   for (const auto& offsets : groups)
     for (const auto& each : offsets)
-      if (const auto to = group_target_of(link, tables, each); to.log && !to.row->is_forked()) {
+      if (const auto to = group_target_of(link, tables, each);
+          to.log && (!to.row->is_forked() || link.since_ms > 0)) {
         const auto [known, is_new] = ends.try_emplace(*to.log);
         if (is_new) {
           known->second.at = {each.topic, each.partition};
@@ -93,6 +95,7 @@ std::map<log_id, group_log_ends> read_log_ends(const wire::mirror_link& link,
   for (std::size_t at = 0; at < logs.size(); ++at) {
     auto& log = ends[logs[at]];
     log.end = extents[at] ? extents[at]->end : -1;
+    log.first = extents[at] && link.since_ms > 0 ? extents[at]->start : 0;
     if (log.end < 0 || log.greatest_offset <= log.end)
       continue;
     lagging.push_back(&log);
@@ -111,6 +114,9 @@ std::map<log_id, group_log_ends> read_log_ends(const wire::mirror_link& link,
 void fit_offset(fitted_group& group, wire::mirror_offset offset, const group_offset_target& to,
                 const group_log_ends* log) {
   wire::mirror_source_offset original{offset.offset};
+  if (log !=
+      nullptr) // A consumer before the log start offset would be reset, by default to the end.
+    offset.offset = std::max(offset.offset, log->first);
   if (const auto limit = group_offset_limit(*to.row, offset.partition))
     offset.offset = std::min(offset.offset, *limit);
   if (log != nullptr && log->end < offset.offset &&
@@ -147,7 +153,7 @@ std::vector<fitted_group> fit_group_offsets(const wire::mirror_link& link,
       if (to.is_mirrored)
         group.source_sum += group_offset_hash(offset, {});
       if (to.log)
-        fit_offset(group, offset, to, to.row->is_forked() ? nullptr : &ends.at(*to.log));
+        fit_offset(group, offset, to, ends.contains(*to.log) ? &ends.at(*to.log) : nullptr);
       else
         (to.is_mirrored ? group.awaited : group.others).insert(offset.topic);
     }
@@ -181,6 +187,12 @@ wire::mirror_group_status uncopied_offsets(const wire::mirror_link& link, const 
                                            const std::string& name, const fitted_group& group) {
   if (!group.reads_link())
     return {name};
+  if (const auto* other = table.link_of_group(name); other != nullptr && other->name != link.name)
+    return {.name = name,
+            .state = wire::mirror_group_state::not_copied,
+            .detail =
+                "it belongs to the link " + other->name + ". Copy all its topics with one link",
+            .blocks = true};
   if (is_overlooked(link, name))
     return {.name = name,
             .state = wire::mirror_group_state::not_copied,
@@ -205,6 +217,11 @@ wire::mirror_group_status uncopied_offsets(const wire::mirror_link& link, const 
                         row->link + ". Copy all its topics with one link",
               .blocks = true};
   }
+  for (std::size_t at = 0; at < group.offsets.size(); ++at)
+    if (const auto& each = group.offsets[at]; each.offset > group.sources[at].offset)
+      return {.name = name,
+              .detail = "--since has left out records of " + each.topic +
+                        " that it has not read. It resumes here at the first copied one"};
   if (group.beyond_end.empty())
     return {name};
   return {.name = name,

@@ -299,6 +299,13 @@ group_task::state::plan(const std::string& name, fitted_group group, const link_
     moves = obstacle.empty();
     if (!moves)
       progress.remark.detail = std::move(obstacle);
+    // Consumers that assign their partitions read without a join, and only their commits wait.
+    if (!moves && !progress.has_members && now_ns < progress.still_at_ns &&
+        now_ns - progress.wanted_ns.value_or(now_ns) > lag_remark_ns)
+      progress.remark = {.detail =
+                             "it still commits at the source without members, and its commits "
+                             "here fail. Stop it on one side",
+                         .blocks = true};
   }
 
   const auto sum = (group.sum + group.source_sum) * 16 + (progress.wanted_ns ? 8U : 0U) +

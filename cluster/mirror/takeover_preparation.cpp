@@ -63,9 +63,12 @@ bool takeover_preparation::step(const mirror_tables& tables) {
       row.state = wire::mirror_state::sealing;
     } else if (const auto& why = topic.ready.error();
                is_overdue(row, target_.wall_ms()) || is_fatal(why.cause) ||
-               why.cause == wire::mirror_cause::still_written) {
+               why.cause == wire::mirror_cause::still_written ||
+               why.cause == wire::mirror_cause::refused_by_source) {
       row.step = wire::mirror_step::none;
-      row.error = cutover_error(why);
+      const bool is_paused =
+          why.cause == wire::mirror_cause::timed_out && topic.status.error.is_set();
+      row.error = cutover_error(is_paused ? topic.status.error : why);
     } else {
       continue;
     }
@@ -194,13 +197,20 @@ void takeover_preparation::copy_state(const mirror_tables& tables,
   asked.reserve(ready.size());
   for (const auto* topic : ready)
     asked.push_back(topic->there);
-  auto copied = imports_.run(asked, source_, target_);
+  const auto imported = imports_.run(asked, source_, target_);
+  call_result<std::vector<wire::mirror_note>> notes{};
   if (const auto* link = tables.table.find_link(link_); link != nullptr && link->acls)
-    if (const auto notes = copy_acls(link_, {link->source_cluster}, source_, target_); !notes)
-      copied = tl::unexpected{notes.error()};
-  for (auto* topic : ready)
-    if (!topic->row->order.force)
-      topic->ready = copied;
+    notes = copy_acls(link_, {link->source_cluster}, source_, target_);
+  for (auto* topic : ready) {
+    if (topic->row->order.force)
+      continue;
+    topic->ready = notes.and_then([&](const std::vector<wire::mirror_note>& all) -> call_result<> {
+      for (const auto& each : all)
+        if (each.blocks && each.subject == "topic " + topic->row->name)
+          return failed_with(wire::mirror_cause::refused_by_source, each.error.detail);
+      return imported;
+    });
+  }
 }
 
 } // namespace lance::cluster::mirror

@@ -126,6 +126,23 @@ class Groups(Waves):
         self.assertEqual([side.position(self.group, self.name)[0] for side in (self.source, self.site)],
                          [10, 10])
 
+    def test_a_commit_at_the_source_replaces_only_that_of_its_partition(self):
+        self.source.create(other := self.name + "-other")
+        self.source.write(other, numbered(0, 10))
+        for topic in (self.name, other):
+            self.source.commit(self.group, topic, 1)
+        self.follow()
+        self.site.commit(self.group, self.name, 9)
+        self.source.commit(self.group, other, 5)
+        wait_for(lambda: self.site.position(self.group, other)[0], equals=5)
+        self.assertEqual(self.site.position(self.group, self.name)[0], 9)
+
+    def test_a_group_before_the_records_of_since_resumes_at_the_first(self):
+        self.source.commit(self.group, self.name, 4)
+        self.follow("--since", "2100-01-01T00:00:00Z")
+        wait_for(lambda: self.site.position(self.group, self.name)[0], equals=10)
+        self.site.wait_link(self.name, lambda link: "--since" in link["groups"][0]["detail"])
+
     def test_status_says_why_a_group_waits_or_is_not_copied(self):
         self.source.join(self.group, self.name)
         self.source.commit("forgotten", self.name, 1)
@@ -244,6 +261,7 @@ class Rights(Waves):
         self.source.grant(fence(self.name))
         self.follow("--acls")
         self.assertIn("read-only", self.check(code=1).errors)
+        self.assertIn("read-only", self.site.refused("mirror", "cutover", self.name, self.name))
         self.site.lnc(*next(each for each in self.commands() if self.name in each))
         self.assertNotIn("read-only", self.check(None).errors)
         self.assertIn(fence(self.name), self.site.acls())
