@@ -161,10 +161,12 @@ call_result<std::vector<wire::mirror_note>> copy_acls(const std::string& link,
         !updated)
       return tl::unexpected{updated.error()};
     if (const auto changed = target.change_grants(plan.added, plan.removed); !changed) {
-      // A marked grant that is absent counts as removed by the operator.
+      // A marked grant on groups that is absent counts as removed by the operator.
       if (const auto present = target.grants()) {
         const std::set<grant> stored{present->begin(), present->end()};
-        std::erase_if(plan.added, [&](const grant& each) { return stored.contains(each); });
+        std::erase_if(plan.added, [&](const grant& each) {
+          return is_on_topics(each) || stored.contains(each);
+        });
         (void)target.update({.link = link, .unmarked = grant_marks(plan.added)});
       }
       return tl::unexpected{changed.error()};
