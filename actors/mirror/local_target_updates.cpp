@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
+#include "runtime/check.hpp"
 
 namespace lance::actors::mirror {
 
@@ -85,6 +86,7 @@ std::vector<wire::mirror_groups_request>
 split_group_changes(const std::string& link, std::span<const wire::mirror_group_change> changes,
                     std::uint32_t logs) {
   using wire::mirror_groups_request;
+  LANCE_CHECK(logs > 0);
   std::vector<mirror_packer<mirror_groups_request>> packers;
   packers.reserve(logs);
   for (std::uint32_t number = 0; number < logs; ++number)

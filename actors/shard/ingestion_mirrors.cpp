@@ -9,6 +9,7 @@
 #include "actors/shard/shard_ingestion.hpp"
 #include "cluster/mirror/fetcher.hpp"
 #include "cluster/mirror/mirror_frames.hpp"
+#include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
 
@@ -82,6 +83,7 @@ std::uint64_t shard_ingestion::judge_mirrored_gap(const log_slot& slot, const in
 
 void shard_ingestion::report_jump(const incoming_batch& batch, std::uint64_t sequences) {
   const auto mirrored = mirrors_.seen.view->find(batch.log);
+  LANCE_CHECK(mirrored.row != nullptr); // Only the row of a fail-over allows a jump.
   mirrors_.seen.view->board()->add_jump(mirrored.row->name, sequences);
   if (const auto permit = mirrors_.jump_lines.take(host_.clock().steady_ns()))
     runtime::log(runtime::log_level::warning, "mirror_sequence_jumped",
