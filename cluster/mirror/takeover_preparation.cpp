@@ -197,7 +197,7 @@ void takeover_preparation::copy_state(const mirror_tables& tables,
   asked.reserve(ready.size());
   for (const auto* topic : ready)
     asked.push_back(topic->there);
-  const auto imported = imports_.run(asked, source_, target_);
+  auto imported = imports_.run(asked, source_, target_);
   call_result<std::vector<wire::mirror_note>> notes{};
   if (const auto* link = tables.table.find_link(link_); link != nullptr && link->acls)
     notes = copy_acls(link_, {link->source_cluster}, source_, target_);
