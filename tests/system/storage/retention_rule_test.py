@@ -84,7 +84,7 @@ class Rules(harness.Test):
         await_retention(site)
         self.assertEqual(site.start_of("t-held"), 0)
         site.operate("cutover", "link", "t-held", "--fence", "none")
-        site.lnc("topic", "set", "t-held", "--no-keep-for", "--yes")  # The link has copied it.
+        site.lnc("topic", "set", "t-held", "--no-keep-for")  # The link has copied it.
         wait_for(lambda: site.start_of("t-held"))
 
     def test_backups_and_manifests_carry_the_rule(self):
