@@ -17,7 +17,8 @@ add_executable(lance_load load.cpp load_connection.cpp load_crowd.cpp load_fetch
   tls_client.cpp)
 target_link_libraries(lance_load PRIVATE lance::wire nlohmann_json::nlohmann_json CLI11::CLI11
   OpenSSL::SSL)
-add_executable(lance_floor floor.cpp floor_disk.cpp floor_logs.cpp floor_loopback.cpp
-  floor_server.cpp floor_tls.cpp load_connection.cpp measured.cpp tls_client.cpp)
+add_executable(lance_floor floor.cpp floor_disk.cpp floor_fetch.cpp floor_fetch_index.cpp
+  floor_fetch_stream.cpp floor_logs.cpp floor_loopback.cpp floor_server.cpp floor_tls.cpp
+  load_connection.cpp measured.cpp tls_client.cpp)
 target_link_libraries(lance_floor PRIVATE lance::runtime lance::wire PkgConfig::URING
   nlohmann_json::nlohmann_json CLI11::CLI11 OpenSSL::SSL)

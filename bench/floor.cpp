@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include "bench/floor_disk.hpp"
+#include "bench/floor_fetch.hpp"
 #include "bench/floor_logs.hpp"
 #include "bench/floor_loopback.hpp"
 #include "bench/floor_server.hpp"
@@ -68,7 +69,15 @@ int main(int argc, char** argv) {
   serve->add_option("--file-bytes", server.file_bytes, "multiple of 1 MiB");
   serve->add_flag("--unwritten", unwritten, "into a file that is only allocated");
 
+  std::string data_directory;
+  std::string topic;
+  auto* fetch = app.add_subcommand("fetch", "serves a topic to Kafka's consumers, from the disk");
+  fetch->add_option("--data-dir", data_directory, "of a stopped node")->required();
+  fetch->add_option("--topic", topic, "name")->required();
+
   CLI11_PARSE(app, argc, argv);
+  if (fetch->parsed())
+    serve_fetches(data_directory, topic);
   if (serve->parsed()) {
     server.written = !unwritten;
     serve_bare(server);
