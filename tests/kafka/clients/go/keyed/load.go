@@ -70,6 +70,7 @@ type load struct {
 	measuring        atomic.Bool
 	acks, deliveries latencies
 	consumed         atomic.Int64
+	unmeasured       atomic.Int64 // records acknowledged outside the measured time
 	// This is the longest wait for an acknowledgement in ns, of a load with a rate. Acknowledgements
 	// that arrive after the measured time count, too: a failover may outlast it.
 	longestWait atomic.Int64
@@ -178,6 +179,9 @@ func (l *load) produce(number int) {
 		binary.LittleEndian.PutUint64(buffer[*size:], key)
 		record := &kgo.Record{Topic: l.topics[key%uint64(len(l.topics))], Key: buffer[*size:],
 			Value: buffer[:*size]}
+		if *keyless {
+			record.Key = nil
+		}
 		counts := l.measuring.Load()
 		client.Produce(context.Background(), record, func(_ *kgo.Record, err error) {
 			if err != nil {
@@ -193,6 +197,8 @@ func (l *load) produce(number int) {
 func (l *load) acknowledged(due time.Time, sentWhileMeasuring bool) {
 	if l.measuring.Load() {
 		l.acks.add(due)
+	} else {
+		l.unmeasured.Add(1)
 	}
 	if *rate == 0 || !sentWhileMeasuring {
 		return

@@ -51,6 +51,11 @@ var (
 	fill       = flag.Int("fill", 0, "only write so many records, and keep the topics")
 	replay     = flag.Int("replay", 0, "so many consumers each read the topics that -fill has left")
 	remove     = flag.Bool("delete", false, "only delete the topics that -fill has left")
+	batch      = flag.Int("batch", 0, "records in each batch of -fill; 0: as the producers make them")
+	keyless    = flag.Bool("keyless", false, "records have no keys")
+	flush      = flag.Bool("flush", false, "create the topics with flush.messages=1")
+	distance   = flag.Duration("distance", 0, "delay before each request of -replay")
+	fetchBytes = flag.Int("fetch-bytes", 0, "limit of a response of -replay; 0: the client's default")
 )
 
 func check(err error) {
@@ -93,8 +98,12 @@ func deleteTopics(admin *kadm.Client, topics []string) {
 // before the clock starts.
 func createTopics(admin *kadm.Client, topics []string) {
 	var first []*kgo.Record
+	settings := map[string]*string{}
+	if *flush {
+		settings["flush.messages"] = kadm.StringPtr("1")
+	}
 	for _, topic := range topics {
-		_, err := admin.CreateTopic(context.Background(), int32(*partitions), int16(*replicas), nil, topic)
+		_, err := admin.CreateTopic(context.Background(), int32(*partitions), int16(*replicas), settings, topic)
 		check(err)
 		for partition := range int32(*partitions) {
 			first = append(first, &kgo.Record{Topic: topic, Partition: partition, Value: make([]byte, 8)})
@@ -137,6 +146,9 @@ func main() {
 	if _, known := codecs[*codec]; !known || *groups < 1 || *consumers%*groups != 0 {
 		log.Fatal("-codec is none, lz4 or zstd, and -consumers is a multiple of -groups")
 	}
+	if *batch > 0 && (*topicCount > 1 || *replicas > 1 || *codec != "none") {
+		log.Fatal("-batch needs one topic, one replica and no codec")
+	}
 	time.AfterFunc(*warmUp+*duration+patience, func() {
 		log.Fatalf("the broker has kept the load waiting for %v", patience)
 	})
@@ -156,6 +168,12 @@ func main() {
 	}
 	awaitReplicas(admin, topics)
 
+	if *fill > 0 && *batch > 0 {
+		details, err := admin.ListTopics(context.Background(), topics...)
+		check(err)
+		fillWithFixedBatches(topics[0], details[topics[0]].ID)
+		return
+	}
 	run := newLoad(topics)
 	if *fill > 0 {
 		run.startProducers()
@@ -175,7 +193,8 @@ func main() {
 	}
 	time.Sleep(time.Until(began.Add(*duration)))
 	run.measuring.Store(false)
-	say(map[string]any{"seconds": time.Since(began).Seconds(), "records": run.acks.count.Load()})
+	say(map[string]any{"seconds": time.Since(began).Seconds(), "records": run.acks.count.Load(),
+		"warm_up_records": run.unmeasured.Load()})
 
 	run.finish()
 	if !*keep && !*existing {
