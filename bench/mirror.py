@@ -20,7 +20,7 @@ from collections.abc import Iterator
 
 from broker import Broker, Metrics
 from machine import machine
-from partition_load import Load, Loader, Target, build_load, kafka_node
+from partition_load import Load, Loader, Target, build_load, kafka_node, kafka_target
 from partitions import ROOM_BYTES, positive, setting
 from borrowed import mirror_sites
 
@@ -124,7 +124,7 @@ class Bench:
                     read = self.loader.measure(replay, self.kafka, name)["mb_s"]
                     with self.lance() as lance:
                         produced = self.loader.measure(load, target_of(lance))
-                    rounds.append((read, produced["mb_s"], produced["cpu_s_per_gb"],
+                    rounds.append((read, produced["mb_s"], produced["process_s_per_gb"],
                                    *self.copy(name, records * RECORD_BYTES)))
             read, taken, taken_cpu, start, copied, copied_cpu = map(
                 statistics.median, zip(*rounds, strict=True))
@@ -250,7 +250,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="bench-", dir=place) as directory, \
             kafka_node(tempfile.mkdtemp(dir=directory), AUTHORIZER) as kafka:
         mirror_sites.Endpoint(kafka.servers).grant(*mirror_sites.full_rights("*"))
-        bench = Bench(chosen, directory, Target(kafka.servers, (kafka.pid,)))
+        bench = Bench(chosen, directory, kafka_target(kafka))
         for part in chosen.parts:
             for each in getattr(bench, part)():
                 figures.append(each)

@@ -156,7 +156,7 @@ class RemoteQuestions:
                 bare = site.bare_mb_s("download", "logs", (each[len("logs/"):] for each in objects))
                 site.loader.measure(load, site.target, "local")
                 local = site.loader.measure(load, site.target, "local")["mb_s"]
-                rounds.append((local, bare, remote["mb_s"], remote["cpu_s_per_gb"],
+                rounds.append((local, bare, remote["mb_s"], remote["process_s_per_gb"],
                                remote["first_record_s"]))
         local, bare, rate, cpu, first = map(median, zip(*rounds, strict=True))
         yield Figure("one consumer: local replay, MB/s", local)
