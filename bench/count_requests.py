@@ -29,10 +29,14 @@ TIMESTAMP_MS = 1_700_000_000_000
 Ask = Callable[[], None]  # sends the request and waits for its reply
 
 
-def requests(broker: Broker) -> Iterator[tuple[str, Ask]]:
-    """Each kind by its name. A fetch reads what the kind before it has written."""
+def address_of(broker: Broker) -> tuple[str, int]:
     host, _, port = broker.facts["lwp"].rpartition(":")
-    place = (host, int(port))
+    return host, int(port)
+
+
+def single_batches(broker: Broker) -> Iterator[tuple[str, Ask]]:
+    """The kinds with one batch, by name. A fetch reads what the kind before it has written."""
+    place = address_of(broker)
     with lwp.Client(place) as control:
         for name, records in (("one record", 1), ("16 KiB", BATCH_RECORDS)):
             topic = control.create(f"lwp-{records}")["id"]
@@ -45,6 +49,13 @@ def requests(broker: Broker) -> Iterator[tuple[str, Ask]]:
                     f"kafka-{records}", records)
                 yield f"Kafka fetch, {name}", connection_of_kafka.fetch(
                     f"kafka-{records}", records)
+
+
+def requests(broker: Broker) -> Iterator[tuple[str, Ask]]:
+    """Each kind by its name."""
+    yield from single_batches(broker)
+    place = address_of(broker)
+    with lwp.Client(place) as control:
         topic = control.create("lwp-together")["id"]
         with Lwp(place) as connection:
             yield f"LWP produce, {FRAMES} frames", connection.produce(topic, 1, FRAMES)

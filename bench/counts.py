@@ -18,12 +18,12 @@ import resource
 import shutil
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import counters
 from bounds import Bounds, Figures, least, table, worse
 from broker import Broker
-from count_requests import SPREAD, Ask, requests
+from count_requests import SPREAD, Ask, requests, single_batches
 
 BOUNDS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "bounds.txt")
 REQUESTS = 50  # in one count
@@ -75,6 +75,20 @@ def count_instructions(bindir: str, directory: str, cpu: list[str]) -> tuple[str
     broker.process.kill()
     broker.process.wait()
     return built, figures
+
+
+def count_allocations(bindir: str, directory: str, kinds: Iterable[str]) -> dict[str, float]:
+    """Returns the allocations for kinds such as "Kafka fetch": the most among their sizes."""
+    tool = counters.Callgrind(directory)
+    cpu = ["taskset", "--cpu-list", str(max(os.sched_getaffinity(0)))]
+    broker = Broker(bindir, directory, SMALL | {"IO_BACKEND": "pwritev"}, under=cpu + tool.under)
+    found: dict[str, list[float]] = {kind: [] for kind in kinds}
+    for name, ask in single_batches(broker):
+        if (kind := name.partition(",")[0]) in found:
+            found[kind].append(counted(ask, lambda work: tool.count(broker, work), min)[1])
+    broker.process.kill()
+    broker.process.wait()
+    return {kind: round(max(counts)) for kind, counts in found.items()}
 
 
 def count_calls(bindir: str, directory: str, cpu: list[str]) -> tuple[str, Figures]:

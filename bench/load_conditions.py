@@ -1,9 +1,10 @@
-"""The loads of loads.py, and the verdicts on their rounds. The functions are pure."""
+"""The conditions of loads.py, and the verdicts on its rounds. The functions are pure."""
 
 import dataclasses
 import statistics
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
+from load_cases import ALLOCATIONS, CASES, COPIES, READINGS, Case, of_reading
 from partition_conditions import (
     AIM_MET,
     KAFKA,
@@ -19,43 +20,36 @@ from partition_conditions import (
     Round,
     number,
 )
-from partition_load import Load
-from ratios import ratio_of
 
-FLOOR = "floor"
+FLOOR, FLUSHING_KAFKA = "floor", "Kafka+flush"
+OTHERS = (KAFKA, FLUSHING_KAFKA, OTHER_BUILD, FLOOR)
+CPU, THROUGHPUT, DISK_BYTES = "cpu_s_per_gb", "mb_s", "device_bytes_per_byte"
+MEMORY, MEMORY_GROWTH = "resident_mb", "memory_growth"
+TOLERANCE = 0.1  # of "not worse", unless the other build's rounds spread further
 THROUGHPUT_TO_KAFKA, BYTES_TO_DISK = Goal(True, 0.9, 1.3), Goal(True, 0.8, 0.95)
+COPY_GOALS = {"full-1": Goal(False, 1.2, 1.05), "cluster-1": Goal(False, 6, 3),
+              "cluster-100": Goal(False, 12, 9)}
+ALLOCATION_GOALS = {"Kafka produce": Goal(False, 4, 0), "Kafka fetch": Goal(False, 2, 0)}
 
-
-@dataclasses.dataclass(frozen=True)
-class Case:
-    load: Load
-    # The broker's CPU time has to meet one of these two goals.
-    to_kafka: Goal | None = None
-    to_other: Goal | None = None
-    filled_gb: float = 0  # A replay reads a topic of this size.
-    tls: bool = False
-    judges_latencies: bool = False
-
-
-def cpu_case(load: Load, condition: float, aim: float, to_other: float,
-             filled_gb: float = 0) -> Case:
-    return Case(load, Goal(False, condition, aim), Goal(False, to_other), filled_gb)
-
-
-CASES = {
-    "replay-1": cpu_case(Load(replay=1), 0.6, 0.35, 0.65, filled_gb=1.5),
-    "replay-100": cpu_case(Load(100, replay=1), 0.7, 0.5, 0.65, filled_gb=1),
-    "replay-1000": cpu_case(Load(1_000, replay=2), 0.5, 0.3, 0.65, filled_gb=0.5),
-    "fanout-100": cpu_case(Load(100, consumers=10, groups=10, rate=3_000), 0.35, 0.2, 0.65),
-    "full-lz4": cpu_case(Load(16, codec="lz4"), 0.5, 0.3, 0.85),
-    "full-zstd": cpu_case(Load(16, codec="zstd"), 0.6, 0.5, 0.95),
-    "full-16": cpu_case(Load(16), 0.33, 0.2, 0.85),
-    "full-100": cpu_case(Load(100), 0.35, 0.2, 0.85),
-    "full-1000": cpu_case(Load(1_000), 0.3, 0.2, 0.85),
-    "steady-100": Case(Load(100, consumers=2, rate=12_000), judges_latencies=True),
-    "tls-write": Case(Load(), tls=True),
-    "tls-replay": Case(Load(replay=1), filled_gb=1, tls=True),
+# By load and figure, then by subject. A goal is for LANCE's ratio to that subject, and a goal under
+# LANCE for the figure itself.
+GOALS: dict[tuple[str, str], dict[str, Goal]] = {
+    **{(load, of_reading(CPU, reading)): {FLOOR: Goal(False, 1.5, 1.1)}
+       for load in ("replay-100", "replay-1000") for reading in range(1, READINGS + 1)},
+    ("replay-far", THROUGHPUT): {KAFKA: Goal(True, 0.65, 0.9)},
+    **{(load, MEMORY_GROWTH): {LANCE: Goal(False, 1.25, 1)}
+       for load, case in CASES.items() if case.readings == READINGS},
+    **{(COPIES, load): {LANCE: goal} for load, goal in COPY_GOALS.items()},
+    ("full-1", CPU): {OTHER_BUILD: Goal(False, 0.88, 0.75)},
+    ("cluster-1", CPU): {OTHER_BUILD: Goal(False, 0.8, 0.6)},
+    ("steady-60kb", DISK_BYTES): {LANCE: Goal(False, 1.25, 1.1)},
+    **{(ALLOCATIONS, request): {LANCE: goal} for request, goal in ALLOCATION_GOALS.items()},
+    **{(load, THROUGHPUT): {KAFKA: THROUGHPUT_TO_KAFKA}
+       for load in ("replay-1", "replay-100", "replay-1000", "full-lz4", "full-zstd", "full-16",
+                    "full-100", "full-1000")},
 }
+NOT_WORSE = (CPU, THROUGHPUT, *LATENCIES)
+OF_EACH_READING = {CPU: "CPU, s/GB", THROUGHPUT: "MB/s", MEMORY: "memory, MB"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -67,6 +61,7 @@ class Row:
     medians: dict[str, float]
     ratios: dict[str, float]
     condition: str
+    aim: str
     verdict: str
 
 
@@ -76,7 +71,7 @@ def values(rounds: Sequence[Round], load: str, subject: str, figure: str) -> lis
 
 
 def medians_of(rounds: Sequence[Round], load: str, figure: str) -> dict[str, float]:
-    return {subject: statistics.median(found) for subject in (LANCE, KAFKA, OTHER_BUILD, FLOOR)
+    return {subject: statistics.median(found) for subject in (LANCE, *OTHERS)
             if (found := values(rounds, load, subject, figure))}
 
 
@@ -85,66 +80,91 @@ def ratios_of(medians: dict[str, float]) -> dict[str, float]:
             if subject != LANCE and LANCE in medians and theirs > 0}
 
 
-def judged(load: str, figure: str, medians: dict[str, float], ratios: dict[str, float],
-           goals: dict[str, Goal | None]) -> Row:
-    """Each goal is for the ratio to its subject, and any one of them meets the condition."""
-    given = {subject: goal for subject, goal in goals.items() if goal}
-    said = [goal.verdict(ratios.get(subject)) for subject, goal in given.items()]
-    verdict = next((each for each in (AIM_MET, MET, MISSED, NOT_JUDGED) if each in said), "")
-    if verdict in (AIM_MET, MET) and said[0] == MISSED:
-        verdict = MET_OTHERWISE
-    return Row(load, figure, medians, ratios,
-               " or ".join(f"{subject} {goal.shown(goal.condition)}"
-                           for subject, goal in given.items()), verdict)
+def not_worse(others: Sequence[float], more_is_better: bool) -> Goal | None:
+    """Returns the goal for the ratio to a build with these rounds, if they show its spread."""
+    if len(others) < NOISE_ROUNDS_MIN or min(others) <= 0:
+        return None
+    spread = (max(others) - min(others)) / statistics.median(others)
+    return Goal(more_is_better, min(1 - TOLERANCE, 1 / (1 + spread)) if more_is_better
+                else 1 + max(TOLERANCE, spread))
 
 
-def throughput_row(rounds: Sequence[Round], name: str, case: Case) -> Row:
-    medians = medians_of(rounds, name, "mb_s")
+def shown(subject: str, limit: str) -> str:
+    return limit if subject == LANCE else f"{subject} {limit}"
+
+
+def judged(rounds: Sequence[Round], load: str, figure: str, title: str) -> Row:
+    """Each goal of the figure must be met. The row has the worst of their verdicts."""
+    medians = medians_of(rounds, load, figure)
     ratios = ratios_of(medians)
-    if not case.load.replay and FLOOR in ratios:  # The disk gets other bytes than producers send.
-        factors = medians_of(rounds, name, "device_bytes_per_byte")
-        to_disk = ratios.pop(FLOOR)
-        if LANCE in factors:
-            ratios[FLOOR] = to_disk * factors[LANCE]
-    return judged(name, "MB/s", medians, ratios, {} if case.tls else {
-        KAFKA: THROUGHPUT_TO_KAFKA, FLOOR: None if case.load.replay else BYTES_TO_DISK})
+    goals = GOALS.get((load, figure), {})
+    verdicts = {subject: goal.verdict((medians if subject == LANCE else ratios).get(subject))
+                for subject, goal in goals.items()}
+    conditions = [shown(subject, goal.shown(goal.condition)) for subject, goal in goals.items()]
+    aims = [shown(subject, goal.shown(goal.aim)) for subject, goal in goals.items()]
+    if figure == THROUGHPUT and KAFKA in medians and KAFKA not in goals:
+        aims.append(shown(KAFKA, THROUGHPUT_TO_KAFKA.shown(THROUGHPUT_TO_KAFKA.condition)))
+    if figure == THROUGHPUT and not CASES[load].load.replay:
+        # The disk gets other bytes than producers send, and its limit excuses a loss to Kafka.
+        to_disk, factor = ratios.pop(FLOOR, None), medians_of(rounds, load, DISK_BYTES).get(LANCE)
+        if to_disk and factor:
+            ratios[FLOOR] = to_disk * factor
+        if KAFKA in goals:
+            conditions[0] += " or " + shown(FLOOR, BYTES_TO_DISK.shown(BYTES_TO_DISK.condition))
+            if (verdicts[KAFKA] in (MISSED, NOT_JUDGED)
+                    and BYTES_TO_DISK.verdict(ratios.get(FLOOR)) in (MET, AIM_MET)):
+                verdicts[KAFKA] = MET_OTHERWISE
+    if figure in NOT_WORSE and OTHER_BUILD not in goals:
+        limit = not_worse(values(rounds, load, OTHER_BUILD, figure), figure == THROUGHPUT)
+        verdicts[OTHER_BUILD] = limit.verdict(ratios.get(OTHER_BUILD)) if limit else NOT_JUDGED
+        conditions.append(shown(OTHER_BUILD, limit.shown(limit.condition)) if limit else "not worse")
+        if goals and verdicts[OTHER_BUILD] != MISSED:  # The figure's own goal says more.
+            del verdicts[OTHER_BUILD]
+    verdict = next((each for each in (MISSED, NOT_JUDGED, MET_OTHERWISE, MET, AIM_MET)
+                    if each in verdicts.values()), "")
+    return Row(load, title, medians, ratios, "; ".join(conditions), "; ".join(aims), verdict)
 
 
-def latency_rows(rounds: Sequence[Round], name: str) -> Iterator[Row]:
-    for figure, title in LATENCIES.items():
-        ours, others = (values(rounds, name, subject, figure) for subject in (LANCE, OTHER_BUILD))
-        ratio = ratio_of(ours, others) if len(others) >= NOISE_ROUNDS_MIN else None
-        medians = medians_of(rounds, name, figure)
-        row = judged(name, title + ", ms", medians, ratios_of(medians),
-                     {OTHER_BUILD: Goal(False, ratio.noise) if ratio else None})
-        yield row if ratio else dataclasses.replace(row, verdict=NOT_JUDGED)
+def titles_of(case: Case) -> Iterator[tuple[str, str]]:
+    """Yields each figure that the table may have for the load, with its title."""
+    load = case.load
+    yield CPU, "CPU, s/GB"
+    yield "kernel_s_per_gb", "of it kernel threads"
+    yield "synced_cpu_s_per_gb", "CPU with the final sync"
+    if load.replay or not load.rate:
+        yield THROUGHPUT, "MB/s"
+        yield "synced_mb_s", "MB/s with the final sync"
+    for figure, title in OF_EACH_READING.items():
+        for reading in range(1, case.readings + 1):
+            yield of_reading(figure, reading), f"reading {reading}: {title}"
+    yield MEMORY_GROWTH, "memory, last to first"
+    yield "responses", "fetch responses"
+    if not load.replay:
+        yield DISK_BYTES, "disk bytes per byte"
+        yield "process_bytes_per_byte", "file bytes per byte"
+    if load.rate:
+        yield from ((figure, title + ", ms") for figure, title in LATENCIES.items())
 
 
 def rows_of(rounds: Sequence[Round]) -> list[Row]:
-    cases = {each["load"]: CASES[each["load"]] for each in rounds}
-    rows = []
-    for name, case in cases.items():
-        medians = medians_of(rounds, name, "cpu_s_per_gb")
-        rows.append(judged(name, "CPU, s/GB", medians, ratios_of(medians),
-                           {KAFKA: case.to_kafka, OTHER_BUILD: case.to_other}))
-    rows += [throughput_row(rounds, name, case) for name, case in cases.items()
-             if case.load.rate == 0]
-    for name, case in cases.items():
-        if case.judges_latencies:
-            rows += latency_rows(rounds, name)
-    return rows
+    counted: Mapping[str, Mapping[str, Goal]] = {COPIES: COPY_GOALS, ALLOCATIONS: ALLOCATION_GOALS}
+    return [judged(rounds, load, figure, title)
+            for load in dict.fromkeys(each["load"] for each in rounds)
+            for figure, title in (titles_of(CASES[load]) if load in CASES
+                                  else ((each, each) for each in counted[load]))
+            if (load, figure) in GOALS or medians_of(rounds, load, figure)]
 
 
 def table(rows: Sequence[Row]) -> str:
-    others = (KAFKA, OTHER_BUILD, FLOOR)
-    lines = [["figure", "load", LANCE, *others, *(f"to {each}" for each in others), "condition", ""]]
+    others = [each for each in OTHERS if any(each in row.medians for row in rows)]
+    lines = [["load", "figure", LANCE, *others, *(f"to {each}" for each in others), "verdict",
+              "aim", "condition"]]
     for row in rows:
-        lines.append([row.figure, row.load,
-                      *(number(row.medians[each]) if each in row.medians else "-"
-                        for each in (LANCE, *others)),
+        lines.append([row.load, row.figure,
+                      *(number(row.medians.get(each)) for each in (LANCE, *others)),
                       *(f"{row.ratios[each]:.2f}" if each in row.ratios else "-" for each in others),
-                      row.condition, row.verdict])
+                      row.verdict, row.aim, row.condition])
     widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
-    numbers = range(2, len(widths) - 2)
+    numbers = range(2, len(widths) - 3)
     return "\n".join("  ".join(cell.rjust(widths[at]) if at in numbers else cell.ljust(widths[at])
                                for at, cell in enumerate(line)).rstrip() for line in lines)

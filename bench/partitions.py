@@ -12,7 +12,7 @@ import shutil
 import signal
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 import partition_conditions as conditions
 import partition_plot
@@ -35,6 +35,14 @@ def positive(text: str) -> int:
     if int(text) < 1:
         raise ValueError(text)
     return int(text)
+
+
+def names_of(known: Sequence[str]) -> Callable[[str], list[str]]:
+    def names(text: str) -> list[str]:
+        if not set(text.split(",")) <= set(known):
+            raise argparse.ArgumentTypeError(f"choose among {','.join(known)}")
+        return list(dict.fromkeys(text.split(",")))
+    return names
 
 
 def setting(text: str) -> tuple[str, str]:

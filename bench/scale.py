@@ -40,7 +40,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from broker import Broker
@@ -109,8 +109,9 @@ class Nodes:
     settings of each, as Broker takes them."""
 
     def __init__(self, bindir: str, root: str, count: int,
-                 more: dict[str, str] | None = None) -> None:
+                 more: dict[str, str] | None = None, under: Sequence[str] = ()) -> None:
         self._bindir = bindir
+        self._under = under
         self._more = more or {}
         self._places = [os.path.join(root, str(number)) for number in range(1, count + 1)]
         peers = [f"{number}@127.0.0.1:{port}"
@@ -126,7 +127,8 @@ class Nodes:
         self.start()
 
     def start(self) -> None:
-        self.brokers = [Broker(self._bindir, place, settings | self._more, wait=False)
+        self.brokers = [Broker(self._bindir, place, settings | self._more, wait=False,
+                               under=self._under)
                         for place, settings in zip(self._places, self._settings, strict=True)]
         for each in self.brokers:
             each.wait_ready(PATIENCE_SECONDS)
