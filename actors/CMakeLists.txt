@@ -1,7 +1,7 @@
 # The simulators link the shard without the rest of the server.
 file(GLOB shard_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}"
   compaction/*.cpp messages/*.cpp shard/*.cpp)
-list(APPEND shard_sources peers/append_copies.cpp peers/peer_outbox.cpp remote/audit_figures.cpp
+list(APPEND shard_sources peers/append_loans.cpp peers/peer_outbox.cpp remote/audit_figures.cpp
   remote/segment_service.cpp)
 add_library(lance_shard STATIC ${shard_sources})
 add_library(lance::shard ALIAS lance_shard)

@@ -40,6 +40,7 @@ struct network_section {
   std::uint64_t max_frame_bytes = 16 * MiB;
   std::uint64_t idle_timeout_ms = 0;
   bool tcp_nodelay = true;
+  bool zero_copy_send = false;
 };
 
 /// Clients that speak Kafka's protocol. They are served on network.bind as well.
@@ -89,10 +90,10 @@ struct io_section {
   std::uint64_t batch_size = 256 * KiB;
   bool o_direct = true;
   std::uint64_t segment_bytes = 128 * MiB;
-  std::uint64_t preallocate = 4 * MiB;
+  std::int64_t preallocate = -1; ///< With -1 only small commit groups get zeros.
   std::uint64_t recycle_bytes = 1 * GiB;
   std::int64_t wal_bytes = -1; ///< The node chooses the size if this is -1.
-  double read_cache = 0.5;
+  double read_cache = -1;      ///< See storage::cache_memory.
   std::uint64_t reread_bytes = 1 * GiB;
   std::uint64_t linger_us = 0;
   std::uint64_t tail_cache_bytes = 0;

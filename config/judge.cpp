@@ -4,6 +4,7 @@
 #include <array>
 #include <cctype>
 #include <set>
+#include <utility>
 
 #include "config/bucket.hpp"
 #include "config/keys.hpp"
@@ -59,7 +60,7 @@ class judgement {
       wrong("io.batch_size", "must be a multiple of 4KiB, which O_DIRECT writes in");
     if (io.segment_bytes % storage::block_bytes != 0)
       wrong("io.segment_bytes", "must be a multiple of 4KiB, which O_DIRECT writes in");
-    if (io.preallocate > io.segment_bytes)
+    if (std::cmp_greater(io.preallocate, io.segment_bytes))
       wrong("io.preallocate", "must not be larger than io.segment_bytes");
     if (io.wal_bytes > 0 && static_cast<std::uint64_t>(io.wal_bytes) < runtime::wal_bytes_min)
       wrong("io.wal_bytes", "must be -1 (automatic), 0 (no write-ahead log) or at least 4MiB");

@@ -124,6 +124,10 @@ constexpr key key_table[] = {
     {"network", "tcp_nodelay", kind::boolean,
      [](config& c) -> field { return &c.network.tcp_nodelay; },
      "Send responses immediately instead of collecting small packets (TCP_NODELAY)."},
+    {"network", "zero_copy_send", kind::boolean,
+     [](config& c) -> field { return &c.network.zero_copy_send; },
+     "Send large fetch responses to Kafka's clients without a copy in the kernel; needs io_uring "
+     "and Linux 6.1, and has no effect with TLS."},
 
     with_flag(
         or_empty({"kafka", "bind", kind::address, [](config& c) -> field { return &c.kafka.bind; },
@@ -226,8 +230,8 @@ constexpr key key_table[] = {
      static_cast<std::int64_t>(storage::max_segment_bytes)},
     {"io", "preallocate", kind::size, [](config& c) -> field { return &c.io.preallocate; },
      "Bytes filled with zeros after the end of a segment while the disk is idle, for faster "
-     "flushes; 0: none.",
-     0, static_cast<std::int64_t>(storage::max_segment_bytes)},
+     "flushes; 0: none; -1: 4MiB, but only while the partition's writes are shorter than 32KiB.",
+     -1, static_cast<std::int64_t>(storage::max_segment_bytes)},
     {"io", "recycle_bytes", kind::size, [](config& c) -> field { return &c.io.recycle_bytes; },
      "Disk space of deleted segments that is kept for new ones, for faster flushes; 0: none.", 0,
      1024 * 1024 * mib},
@@ -237,7 +241,9 @@ constexpr key key_table[] = {
      "shards at most a sixteenth of the memory and a hundredth of the disk.",
      -1, 4096 * mib},
     {"io", "read_cache", kind::ratio, [](config& c) -> field { return &c.io.read_cache; },
-     "Fraction of the free memory that may keep records for consumers with lag; 0: none."},
+     "Fraction of the free memory that may keep records for consumers with lag; 0: none; -1: a "
+     "half, but not for records that were read from disk.",
+     -1},
     {"io", "reread_bytes", kind::size, [](config& c) -> field { return &c.io.reread_bytes; },
      "Replaced by read_cache; 0 still turns it off.", 0, 1024 * 1024 * mib},
     {"io", "linger_us", kind::duration, [](config& c) -> field { return &c.io.linger_us; },

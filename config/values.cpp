@@ -86,7 +86,7 @@ std::string takes(const key& key) {
            bounds(key);
   }
   case kind::ratio:
-    return "takes a fraction between 0 and 1";
+    return std::string{"takes a fraction between 0 and 1"} + (key.least < 0 ? ", or -1" : "");
   case kind::text:
   case kind::path:
     return key.least > 0 ? "takes text that is not empty" : "takes text";
@@ -197,7 +197,7 @@ struct assigner {
       share = static_cast<double>(*number);
     else if (from_text && text() != nullptr)
       share = whole<double>(*text());
-    if (!share || !(*share >= 0.0 && *share <= 1.0))
+    if (!share || !((*share >= 0.0 && *share <= 1.0) || *share == static_cast<double>(what.least)))
       return false;
     return *to = *share, true;
   }

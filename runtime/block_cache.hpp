@@ -14,14 +14,14 @@ namespace lance::runtime {
 /// `bytes` is the size that take_block() got.
 void return_block(void* block, std::size_t bytes) noexcept;
 
-/// Serves std::allocate_shared().
+/// Serves std::allocate_shared() and containers.
 template <class T>
 struct block_allocator {
   using value_type = T;
 
   block_allocator() noexcept = default;
   template <class Other>
-  explicit block_allocator(const block_allocator<Other>& /*other*/) noexcept {}
+  block_allocator(const block_allocator<Other>& /*other*/) noexcept {}
 
   [[nodiscard]] T* allocate(std::size_t count) {
     static_assert(alignof(T) <= alignof(std::max_align_t));

@@ -88,6 +88,11 @@ class buffer_pool {
   /// The owner's thread only. An empty handle means the pool is dry: hold back and come again; the
   /// waker is then called once when a buffer has returned.
   [[nodiscard]] buffer_ref take() noexcept;
+  /// Returns another handle of a buffer that is lent, and stays so during the call. Any thread.
+  [[nodiscard]] buffer_ref share(std::size_t index) const noexcept {
+    slots_[index].references.fetch_add(1, std::memory_order_relaxed);
+    return buffer_ref{&slots_[index]};
+  }
   /// For whoever needs `buffers` of them at once, asked before the first is taken: giving back what
   /// was taken in vain would call one's own waker. False: the waker is called as after an empty
   /// take(). True is no promise: a buffer may be on its way back at this moment.

@@ -36,6 +36,7 @@ memory_plan plan_memory(unsigned network_lanes, unsigned shards, std::uint64_t m
   plan.receive = buffers(network - std::min(network, beyond * shards / network_lanes),
                          receive_buffer_bytes, 1);
   plan.read = {reads_at_least, reply_buffer_bytes};
+  plan.runs = buffers(shard / 2, run_buffer_bytes, 1);
   plan.append = buffers(shard, chunk_bytes, 2);
   plan.blocks = buffers(plan.append.total() / 8, staging_buffer_bytes, staging_buffers_min);
   plan.largest_frame_bytes = plan.append.total() - chunk_bytes;

@@ -11,6 +11,8 @@ namespace lance::runtime {
 inline constexpr std::uint64_t receive_buffer_bytes = 64 * KiB; ///< what a busy socket has at once
 inline constexpr std::uint64_t reply_buffer_bytes =
     256 * KiB; ///< one read of the disk at full speed
+/// A run of a streamed response lies in one buffer: a consumer's usual 1 MiB, and batch headers.
+inline constexpr std::uint64_t run_buffer_bytes = 1 * MiB + 256 * KiB;
 /// The largest batch (16 MiB) with its heads is read whole for one reply.
 inline constexpr std::uint64_t reply_buffers_min = 65;
 /// Reads from disk at one time that every shard has buffers for, beside all that is shared out.
@@ -42,6 +44,7 @@ struct memory_plan {
   buffers_plan append;  ///< of each shard; the tail cache keeps some of them
   buffers_plan reply;   ///< of each shard, at least the largest batch
   buffers_plan read;    ///< of each shard: what comes from disk for a reply
+  buffers_plan runs;    ///< Each shard streams responses to consumers with lag through these.
   /// Commit groups of each shard copy packed and deferred batches into these buffers.
   buffers_plan blocks;
   std::uint64_t largest_frame_bytes = 0; ///< fits a shard beside one chunk in flight

@@ -36,6 +36,8 @@ enum class counter : std::uint8_t {
   reads,
   read_bytes,
   follower_read_bytes,
+  streamed_read_bytes,
+  zero_copy_sends,
   consumer_throttled,
   log_recoveries,
   quarantined_bytes,

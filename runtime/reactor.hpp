@@ -59,10 +59,17 @@ class socket_handle {
   /// Sends all of `data`, which stays untouched until sent(). One at a time.
   virtual void send(byte_view data) = 0;
   /// Does the same with the first piece, and with as many of the next ones as the socket can gather
-  /// within `most_bytes`. Returns how many it took. The caller must send the others next.
+  /// within `most_bytes`. Returns how many it took. The caller must send the others next, and keeps
+  /// the list until sent().
   virtual std::size_t send_some(std::span<const byte_view> pieces, std::size_t /*most_bytes*/) {
     send(pieces.front());
     return 1;
+  }
+  /// Works like send_some(), but lets the kernel send from the caller's memory where it can. The
+  /// kernel may read the bytes after sent(), so the reactor keeps `owner` until its notification.
+  virtual std::size_t send_zero_copy(std::span<const byte_view> pieces, std::size_t most_bytes,
+                                     const std::shared_ptr<const void>& /*owner*/) {
+    return send_some(pieces, most_bytes);
   }
   /// After the last sent(): the peer reads to the end of what was sent; receiving goes on.
   virtual void end_sending() = 0;

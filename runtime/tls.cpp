@@ -13,6 +13,7 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <tuple>
 
 #include "runtime/check.hpp"
 #include "runtime/pem_text.hpp"
@@ -741,6 +742,41 @@ std::size_t tls_session::write(byte_view& plain, byte_span cipher) {
   }
   m.out = {};
   return std::exchange(m.out_used, 0);
+}
+
+std::size_t tls_session::write(byte_view& plain, std::span<const byte_view>& following,
+                               byte_span cipher) {
+  if (following.empty())
+    return write(plain, cipher);
+  const auto take = [&](std::size_t most) {
+    const auto taken = plain.first(std::min(plain.size(), most));
+    for (plain = plain.subspan(taken.size()); plain.empty() && !following.empty();
+         following = following.subspan(1))
+      plain = following.front();
+    return taken;
+  };
+  byte_view record;
+  auto used = write(record, cipher);
+  std::array<std::byte, record_plain_max> packed;
+  while (!plain.empty() && !has_output() &&
+         (state() == tls_state::open || state() == tls_state::ended) &&
+         cipher.size() - used >= record_plain_max + record_overhead_max) {
+    const auto before = std::pair{plain, following};
+    if (plain.size() >= record_plain_max * 3 / 4) { // A copy costs more than a shorter record.
+      record = take(record_plain_max);
+    } else {
+      auto* end = packed.begin();
+      while (end != packed.end() && !plain.empty())
+        end = std::ranges::copy(take(static_cast<std::size_t>(packed.end() - end)), end).out;
+      record = {packed.begin(), end};
+    }
+    used += write(record, cipher.subspan(used));
+    if (!record.empty()) {
+      std::tie(plain, following) = before;
+      break;
+    }
+  }
+  return used;
 }
 
 bool tls_session::has_output() const noexcept {

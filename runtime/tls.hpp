@@ -143,6 +143,10 @@ class tls_session {
   /// `plain` (which it shortens) while they fit; returns bytes put there. Nothing of `plain` is
   /// taken before the handshake is over. `cipher` has room for a record at least.
   [[nodiscard]] std::size_t write(byte_view& plain, byte_span cipher);
+  /// Does the same for `plain` and the views after it, which it takes off `following` one by one.
+  /// Short ones are packed into full records. `plain` is empty only when all are written.
+  [[nodiscard]] std::size_t write(byte_view& plain, std::span<const byte_view>& following,
+                                  byte_span cipher);
   /// Bytes of handshake, tickets and alerts that wait to be carried to the peer.
   [[nodiscard]] bool has_output() const noexcept;
   /// The client's first word; a server needs none.

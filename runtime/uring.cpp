@@ -161,6 +161,7 @@ uring_capabilities probe_uring() noexcept {
   if (auto* probe = ::io_uring_get_probe(); probe != nullptr) {
     // Accepting many times for one request came with the operation "socket" (5.19).
     found.multishot_accept = ::io_uring_opcode_supported(probe, IORING_OP_SOCKET) != 0;
+    found.zero_copy_send = ::io_uring_opcode_supported(probe, IORING_OP_SENDMSG_ZC) != 0;
     ::io_uring_free_probe(probe);
   }
   const unsigned flags = found.single_issuer ? lazy_flags : 0;
@@ -432,6 +433,17 @@ void uring::send(operation& done, int socket, const msghdr& message, int flags) 
   own(entry, done);
 }
 
+void uring::send_zero_copy(operation& done, int socket, const msghdr& message, int flags) {
+  auto* entry = next_entry(ring_->raw, enters_, &done);
+  flags |= MSG_NOSIGNAL | MSG_WAITALL;
+  if (message.msg_iovlen == 1)
+    ::io_uring_prep_send_zc(entry, socket, message.msg_iov->iov_base, message.msg_iov->iov_len,
+                            flags, 0);
+  else
+    ::io_uring_prep_sendmsg_zc(entry, socket, &message, static_cast<unsigned>(flags));
+  own(entry, done);
+}
+
 void uring::await_readable(operation& done, int descriptor) {
   auto* entry = next_entry(ring_->raw, enters_, &done);
   ::io_uring_prep_poll_add(entry, descriptor, POLLIN);
@@ -491,6 +503,7 @@ unsigned uring::deliver() {
     if (target == nullptr)
       continue;
     ++delivered;
+    notifications_ += (flags & IORING_CQE_F_NOTIF) != 0 ? 1 : 0;
     last_buffer_ = (flags & IORING_CQE_F_BUFFER) != 0
                        ? static_cast<int>(flags >> IORING_CQE_BUFFER_SHIFT)
                        : -1;

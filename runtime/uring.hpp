@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <sys/uio.h>
+#include <utility>
 
 #include "runtime/buffer_pool.hpp"
 #include "runtime/bytes.hpp"
@@ -29,6 +30,7 @@ struct uring_capabilities {
   bool multishot_receive = false;  ///< with a ring of provided buffers
   bool registered_buffers = false; ///< false where RLIMIT_MEMLOCK forbids it
   int registered_refusal = 0;      ///< errno of that
+  bool zero_copy_send = false;     ///< IORING_OP_SEND_ZC and IORING_OP_SENDMSG_ZC, since Linux 6.1
 };
 
 /// Tries out what the ring can do here. Makes and destroys small rings; any thread, at start.
@@ -93,6 +95,9 @@ class uring {
   void send(operation& done, int socket, byte_view data, int flags = 0);
   /// The message and its list of pieces must stay until completion.
   void send(operation& done, int socket, const msghdr& message, int flags);
+  /// Sends without a copy. If the first completion has `more`, the kernel reads the bytes until the
+  /// second one, which is its notification.
+  void send_zero_copy(operation& done, int socket, const msghdr& message, int flags);
   /// Completes when the descriptor can be read.
   void await_readable(operation& done, int descriptor);
   /// Asks for the end of `target`, which then completes with -ECANCELED (or as it would have).
@@ -120,6 +125,10 @@ class uring {
   [[nodiscard]] bool ready() const noexcept;
 
   [[nodiscard]] std::uint64_t enters() const noexcept { return enters_; }
+  /// Returns the number of zero-copy notifications since the last call.
+  [[nodiscard]] std::uint64_t take_notifications() noexcept {
+    return std::exchange(notifications_, 0);
+  }
   [[nodiscard]] std::uint64_t submitted() const noexcept { return submitted_; }
   [[nodiscard]] std::uint64_t completed() const noexcept { return completed_; }
   [[nodiscard]] const uring_capabilities& capabilities() const noexcept { return capabilities_; }
@@ -157,6 +166,7 @@ class uring {
   bool submitted_early_ = false;
   std::uint64_t submitted_ = 0;
   std::uint64_t completed_ = 0;
+  std::uint64_t notifications_ = 0;
 };
 
 } // namespace lance::runtime

@@ -6,10 +6,14 @@
 #include <vector>
 
 #include <fcntl.h>
+#include <limits>
+#include <list>
+#include <optional>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "runtime/check.hpp"
+#include "runtime/permit_pool.hpp"
 #include "runtime/types.hpp"
 #include "runtime/unsent_bytes.hpp"
 #include "runtime/uring.hpp"
@@ -37,6 +41,19 @@ struct listener final : operation {
   bool stopping = false;
 };
 
+class uring_stream;
+
+/// One zero-copy send. The reactor owns it, because its notification may outlast the stream.
+struct zero_copy_send final : operation {
+  void complete(std::int32_t result, bool more) override;
+
+  std::list<zero_copy_send>* list = nullptr;
+  std::list<zero_copy_send>::iterator place;
+  uring_stream* sender = nullptr; ///< Null after the first completion.
+  std::shared_ptr<const void> owner;
+  permit counted;
+};
+
 class uring_stream final : public socket_handle {
  public:
   uring_stream(uring_reactor& home, int socket, stream& owner)
@@ -50,6 +67,8 @@ class uring_stream final : public socket_handle {
   void receive_singly(bool on) override { singly_ = on; }
   void send(byte_view data) override { send_some({&data, 1}, 0); }
   std::size_t send_some(std::span<const byte_view> pieces, std::size_t most_bytes) override;
+  std::size_t send_zero_copy(std::span<const byte_view> pieces, std::size_t most_bytes,
+                             const std::shared_ptr<const void>& owner) override;
   void end_sending() override;
   void close() override;
 
@@ -59,6 +78,9 @@ class uring_stream final : public socket_handle {
   [[nodiscard]] bool idle() const noexcept { return !armed_ && unsent_.empty(); }
   [[nodiscard]] int socket() const noexcept { return socket_; }
   void finish() {
+    // The kernel would keep our buffers for minutes if the peer takes no more bytes.
+    if (const linger abort{1, 0}; unnotified_ && unnotified_->in_use() > 0)
+      ::setsockopt(socket_, SOL_SOCKET, SO_LINGER, &abort, sizeof abort);
     ::close(socket_);
     owner_.stream_closed(); // may end the owner, never this: the reactor frees it
   }
@@ -82,6 +104,8 @@ class uring_stream final : public socket_handle {
   stream& owner_;
   receive_operation receive_;
   send_operation send_;
+  operation* sending_ = &send_;
+  std::optional<permit_pool> unnotified_; ///< Counts the zero-copy sends that the kernel holds.
   unsent_bytes unsent_;
   bool wanted_ = false;
   bool singly_ = false;
@@ -238,6 +262,7 @@ class uring_reactor final : public reactor {
 
  public:
   std::unique_ptr<uring> ring_;
+  std::list<zero_copy_send> zero_copy_sends;
 
  private:
   buffer_pool& pool_;
@@ -323,7 +348,36 @@ std::size_t uring_stream::send_some(std::span<const byte_view> pieces, std::size
   return taken;
 }
 
+std::size_t uring_stream::send_zero_copy(std::span<const byte_view> pieces, std::size_t most_bytes,
+                                         const std::shared_ptr<const void>& owner) {
+  if (!home_.ring_->capabilities().zero_copy_send)
+    return send_some(pieces, most_bytes);
+  LANCE_CHECK(!closing_, socket_);
+  const auto taken = unsent_.take(pieces, most_bytes);
+  if (!unnotified_)
+    unnotified_.emplace();
+  auto& added = home_.zero_copy_sends.emplace_front();
+  added.list = &home_.zero_copy_sends;
+  added.place = added.list->begin();
+  added.sender = this;
+  added.owner = owner;
+  added.counted = unnotified_->take(std::numeric_limits<std::size_t>::max());
+  sending_ = &added;
+  home_.ring_->send_zero_copy(added, socket_, unsent_.message(), unsent_.flags());
+  return taken;
+}
+
+// A plain send follows a failure, such as the limit of locked memory, and reports a broken socket.
+void zero_copy_send::complete(std::int32_t result, bool more) {
+  auto* const waiting = std::exchange(sender, nullptr);
+  if (!more)
+    list->erase(place);
+  if (waiting != nullptr)
+    waiting->was_sent(result < 0 ? -EAGAIN : result);
+}
+
 void uring_stream::submit_send() {
+  sending_ = &send_;
   if (unsent_.in_one_piece())
     home_.ring_->send(send_, socket_, unsent_.front(), unsent_.flags());
   else
@@ -363,7 +417,7 @@ void uring_stream::close() {
     home_.ring_->cancel(receive_);
   }
   if (!unsent_.empty())
-    home_.ring_->cancel(send_);
+    home_.ring_->cancel(*sending_);
   home_.kill(*this);
 }
 

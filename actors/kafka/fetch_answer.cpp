@@ -19,9 +19,7 @@ namespace {
 /// Each piece has its own time to leave.
 constexpr std::size_t piece_bytes = 256 * KiB;
 /// Fewer bytes cost more to send than to copy.
-constexpr std::size_t copied_bytes = 4 * KiB;
-/// Bytes are lent only to sockets that gather many pieces into one send.
-constexpr std::size_t copied_gathered_bytes = 512;
+constexpr std::size_t copied_bytes = 512;
 /// A lane reuses the lists of finished fetch answers. The two limits bound their number and size.
 constexpr std::size_t spare_lists_max = 8;
 constexpr std::size_t spare_lists_bytes = 128 * KiB;
@@ -101,28 +99,8 @@ std::size_t fetch_answer::lists::kept_bytes() const noexcept {
   }(replies, sources, spans, named, topic_positions, made, parts, pieces, taken);
 }
 
-// The head of a batch is never lent, and outgoing_records writes into nothing else.
-void fetch_answer::add_spans(byte_span data, std::span<const runtime::lent_memory::stretch>& lent) {
-  static_assert(wire::kafka::batch_head_bytes <= runtime::lent_memory::head_bytes);
-  const std::less<const std::byte*> before;
-  while (!lent.empty() && !before(lent.front().hole, data.data()) &&
-         before(lent.front().hole, data.data() + data.size())) {
-    const auto& [hole, bytes] = lent.front();
-    const auto copied = static_cast<std::size_t>(hole - data.data());
-    if (copied > 0)
-      lists_->spans.push_back(data.first(copied));
-    lists_->spans.emplace_back(const_cast<std::byte*>(bytes.data()), bytes.size());
-    data = data.subspan(copied + bytes.size());
-    lent = lent.subspan(1);
-  }
-  if (!data.empty())
-    lists_->spans.push_back(data);
-}
-
 void fetch_answer::add_shard(const fetched_partitions::shard_answer& from) {
   auto& reply = *from.reply;
-  std::span<const runtime::lent_memory::stretch> lent{reply.lent.stretches};
-  borrows_ = borrows_ || !lent.empty();
   for (const auto& part : reply.parts) {
     auto& to = lists_->sources[from.parts[part.at]];
     to.came = part.became != read_part::outcome::nothing;
@@ -138,18 +116,24 @@ void fetch_answer::add_shard(const fetched_partitions::shard_answer& from) {
       continue;
     to.batches = part.batch_count;
     to.in_term = part.records.in_term;
+    if (part.runs > 0) {
+      to.planned = &reply;
+      to.first_span = part.first_run;
+      to.spans = part.runs;
+      continue;
+    }
     to.first_span = lists_->spans.size();
     std::size_t skip = part.begin + wire::partition_front_bytes(both_ends_);
     auto left = part.bytes - wire::partition_front_bytes(both_ends_);
     for (std::size_t i = part.buffer; i < reply.buffers.size() && left > 0; ++i, skip = 0) {
       const auto some = std::min<std::size_t>(reply.sizes[i] - skip, left);
       auto* const data = reply.buffers[i].data() + (i == 0 ? reply_headroom : 0);
-      add_spans({data + skip, some}, lent);
+      if (some > 0)
+        lists_->spans.emplace_back(data + skip, some);
       left -= some;
     }
     to.spans = lists_->spans.size() - to.first_span;
   }
-  LANCE_CHECK(lent.empty(), lent.size()); // A hole would leave with the bytes of an earlier reply.
 }
 
 void fetch_answer::add_node(const fetched_partitions::node_answer& from,
@@ -335,9 +319,11 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
     to.log_start = from.log_start;
   }
   to.told = true;
-  lists_->records.take(std::span{lists_->spans}.subspan(from.first_span, from.spans), from.batches,
-                       from.in_term);
-  const auto bytes = lists_->records.bytes();
+  const bool streams = from.planned != nullptr;
+  if (!streams)
+    lists_->records.take(std::span{lists_->spans}.subspan(from.first_span, from.spans),
+                         from.batches, from.in_term);
+  const auto bytes = streams ? take_runs(from) : lists_->records.bytes();
   if (bytes > 0) {
     if (std::exchange(taken_topic_, to.topic) != to.topic)
       lists_->taken.push_back({*to.log, 0});
@@ -365,13 +351,25 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
   if (io.version >= has_read_replica)
     io(failed ? std::int32_t{-1} : to.read_replica);
   io.begin_bytes(bytes);
-  for (const auto& each : lists_->records.pieces())
-    put(each);
+  if (streams)
+    lists_->parts.push_back({lists_->made.size(), {}, from.spans});
+  else
+    for (const auto& each : lists_->records.pieces())
+      put(each);
   io.end();
 }
 
+std::uint64_t fetch_answer::take_runs(const source& from) {
+  std::uint64_t bytes = 0;
+  for (auto& each : std::span{from.planned->runs}.subspan(from.first_span, from.spans)) {
+    bytes += each.payload_bytes;
+    runs_.push_back({0, {std::move(each), epoch_of(from.in_term), from.planned->run_permit}});
+  }
+  return bytes;
+}
+
 void fetch_answer::put(byte_view records) {
-  if (records.size() < (borrows_ ? copied_gathered_bytes : copied_bytes))
+  if (records.size() < copied_bytes)
     lists_->made.insert(lists_->made.end(), records.begin(), records.end());
   else
     lists_->parts.push_back({lists_->made.size(), records});
@@ -382,6 +380,8 @@ void fetch_answer::cut_pieces() {
   auto total = std::uint64_t{lists_->made.size()};
   for (const auto& each : lists_->parts)
     total += each.records.size();
+  for (const auto& each : runs_)
+    total += each.request.run.payload_bytes;
   wire::kafka::store_be(lists_->made.data(),
                         static_cast<std::uint32_t>(total - wire::kafka::length_bytes));
   const auto add = [this](byte_view some) {
@@ -389,10 +389,13 @@ void fetch_answer::cut_pieces() {
       lists_->pieces.push_back(some.first(std::min(some.size(), piece_bytes)));
   };
   std::size_t sent = 0;
+  auto run = runs_.begin();
   for (const auto& each : lists_->parts) {
     add(byte_view{lists_->made}.subspan(sent, each.made_to - sent));
     sent = each.made_to;
     add(each.records);
+    for (auto left = each.runs; left > 0; --left)
+      (run++)->after = lists_->pieces.size();
   }
 }
 

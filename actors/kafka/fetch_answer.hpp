@@ -1,7 +1,6 @@
 // The response to a Fetch as it leaves: heads that are made here, and between them the record
-// batches where the shards have read them, or other nodes have sent them. All records are read
-// before the first byte leaves. A length that was sent earlier could not be kept when a later read
-// fails or finds aborted batches, and clients take any padding for records.
+// batches where the shards have read them, or other nodes have sent them. The runs of
+// consumers with lag are read while the response leaves (actors/net/run_window).
 #pragma once
 
 #include <cstdint>
@@ -12,6 +11,7 @@
 #include "actors/kafka/fetch_session.hpp"
 #include "actors/kafka/outgoing_records.hpp"
 #include "actors/net/partition_fetches.hpp"
+#include "actors/net/run_window.hpp"
 #include "wire/kafka/requests.hpp"
 
 namespace lance::actors::kafka {
@@ -45,6 +45,7 @@ class fetch_answer {
 
   /// The pieces leave in this order. They live as long as this answer.
   [[nodiscard]] const std::vector<byte_view>& pieces() const noexcept { return lists_->pieces; }
+  [[nodiscard]] std::span<const placed_run> runs() const noexcept { return runs_; }
   /// It lies in buffers that other readers may wait for.
   [[nodiscard]] bool lends() const noexcept;
   struct taken_bytes {
@@ -82,11 +83,13 @@ class fetch_answer {
     term in_term{};             ///< of all of them
     std::size_t first_span = 0; ///< The entries and payloads begin here in lists::spans.
     std::size_t spans = 0;
+    read_reply* planned = nullptr; ///< If set, the two numbers count the runs of this reply.
   };
   /// A stretch of the answer consists of bytes in lists::made, and of the records behind them.
   struct stretch {
     std::size_t made_to = 0; ///< all that was made up to here goes before
     byte_view records{};
+    std::size_t runs = 0; ///< They take the place of `records`.
   };
 
   struct lists {
@@ -106,8 +109,6 @@ class fetch_answer {
   };
 
   [[nodiscard]] static std::unique_ptr<lists> take_lists(spare_lists* spares);
-  /// Adds data of a reply, and puts the lent bytes in the place of its holes.
-  void add_spans(byte_span data, std::span<const runtime::lent_memory::stretch>& lent);
   void add_shard(const fetched_partitions::shard_answer& from);
   void add_node(const fetched_partitions::node_answer& from, std::vector<std::byte>& frame);
   void add_ends(const fetched_partitions& from);
@@ -117,6 +118,8 @@ class fetch_answer {
   void choose_partitions(fetch_session& list);
   void write_head(wire::kafka::writer& io, fetch_session& list);
   void write_partition(wire::kafka::writer& io, fetch_session::partition& to, const source& from);
+  /// Returns the length of the source's runs.
+  std::uint64_t take_runs(const source& from);
   void put(byte_view records);
   void cut_pieces();
 
@@ -130,7 +133,7 @@ class fetch_answer {
   bool by_number_ = false; ///< Until place_sources(), the sources are in the order of the node.
   bool both_ends_ = false; ///< as in fetched_partitions
   bool uncommitted_ = false;
-  bool borrows_ = false;                     ///< Some records lie in the cache of a shard.
+  std::vector<placed_run> runs_;
   std::size_t throttle_at_ = 0;              ///< The position lies in lists::made.
   std::optional<std::uint32_t> taken_topic_; ///< The last entry of lists::taken counts this topic.
   std::vector<wire::kafka::error_code> errors_;

@@ -329,6 +329,7 @@ std::optional<wire::fetch_partitions_request> fetch_session::next(std::uint32_t 
   if (std::exchange(format_level_, format_level) != format_level)
     forget_node();
   wire::fetch_partitions_request request;
+  request.partitions = std::exchange(spare_moves_, {});
   request.formats = request.by_record = true;
   request.ends = format_level >= runtime::kafka_reads_level;
   request.both_ends = format_level >= runtime::transactions_level;
@@ -336,7 +337,6 @@ std::optional<wire::fetch_partitions_request> fetch_session::next(std::uint32_t 
   request.gaps = format_level >= runtime::compaction_level;
   request.goes_on = known_;
   if (known_) {
-    constexpr std::size_t usual_moves = 40; // So many still fit into a small allocation.
     if (asked_.size() > 1)
       request.partitions.reserve(std::min(asked_.size(), usual_moves));
     for (std::size_t number = 0; number < asked_.size(); ++number)
@@ -358,6 +358,12 @@ std::optional<wire::fetch_partitions_request> fetch_session::next(std::uint32_t 
     return std::nullopt;
   request.first = choose_first();
   return request;
+}
+
+void fetch_session::reuse(std::vector<wire::wanted_partition> used) noexcept {
+  used.clear();
+  if (used.capacity() <= usual_moves)
+    spare_moves_ = std::move(used);
 }
 
 // Only the first partition is sure to get records. Some clients rotate their partitions and others

@@ -123,7 +123,12 @@ class fetch_session {
   [[nodiscard]] bool incremental() const noexcept { return incremental_; }
   [[nodiscard]] std::int32_t session() const noexcept { return session_; }
 
+  /// The next request uses the memory of this list, if that is short.
+  void reuse(std::vector<wire::wanted_partition> used) noexcept;
+
  private:
+  static constexpr std::size_t usual_moves = 40; ///< So many fit into a small allocation.
+
   static constexpr std::size_t narrow_partitions_max = 8192;
 
   /// Renumbering takes the topics from the former list, and notes the new number of each.
@@ -178,6 +183,7 @@ class fetch_session {
   read_redirects redirects_;
   std::shared_ptr<const mirror_view> mirrors_;
   bool known_ = false; ///< the node remembers them
+  std::vector<wire::wanted_partition> spare_moves_;
 };
 
 } // namespace lance::actors::kafka

@@ -112,7 +112,7 @@ bool input::take_payload() {
     if (here.empty())
       return false;
     const auto before = here.size();
-    if (gatherer_.take(here).empty()) {
+    if (gatherer_.take(here, from_->lent()).empty()) {
       state_ = state::wants_memory;
       return false;
     }

@@ -98,6 +98,7 @@ class input {
   [[nodiscard]] std::vector<runtime::buffer_ref>& gathered() noexcept {
     return gatherer_.buffers();
   }
+  [[nodiscard]] std::vector<runtime::permit>& permits() noexcept { return gatherer_.permits(); }
   void release() noexcept {
     pieces_.clear();
     gatherer_.drop();

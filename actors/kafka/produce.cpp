@@ -280,7 +280,8 @@ std::optional<wire::kafka::refusal> session::validate_batch(produce_calls::parti
     host_.count_produced(connection_, log, out_.growth);
   if (needs_keys && judged->keyless) {
     auto& call = calls_.of(out_.number);
-    wire::kafka::record_reader reader{judged->head, judged->records};
+    std::vector<std::byte> joined;
+    wire::kafka::record_reader reader{judged->head, judged->join_records(joined)};
     for (std::int32_t at = 0; const auto record = reader.next(); ++at)
       if (!record->key && !calls_.add_faulty(call, at))
         break;
@@ -377,7 +378,7 @@ bool session::ingest() {
   else if (copied)
     to->add_copy(out_.batch, pieces.front());
   else
-    to->add(out_.batch, pieces, input_.gathered());
+    to->add(out_.batch, pieces, input_.gathered(), input_.permits());
   return true;
 }
 
@@ -457,6 +458,8 @@ void session::answer_if_done(produce_calls::call& call) {
   if (call.has_quota)
     call.throttle_ms = throttle_ms(true);
   const bool silent = !call.wants_answer;
+  if (!silent && call.answer.frame.empty())
+    call.answer.frame = connection_.replies().take_spare();
   constexpr std::size_t entries_at_once = 256;
   while (!silent && !calls_.encode_answer(call, entries_at_once))
     if (connection_.spend(clock_check_bytes))

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/block_cache.hpp"
 #include "runtime/types.hpp"
 #include "wire/kafka/error_code.hpp"
 #include "wire/kafka/record_batch.hpp"
@@ -64,8 +65,8 @@ class produce_calls {
     std::int32_t throttle_ms = 0; ///< how long the client is to pause
     bool whole = false;           ///< all of its bytes have come
     std::size_t open = 0;         ///< batches without an outcome
-    std::vector<std::string> topics{};
-    std::vector<partition> partitions{};
+    std::vector<std::string, runtime::block_allocator<std::string>> topics{};
+    std::vector<partition, runtime::block_allocator<partition>> partitions{};
     std::vector<broker> leaders{};      ///< of partition::leader
     std::vector<std::int32_t> faulty{}; ///< positions in their batches, in the order of partitions
     std::size_t bytes = 0;              ///< of memory, as produce_calls::bytes() has them
@@ -136,7 +137,10 @@ class produce_calls {
     bytes_ += more;
   }
 
-  std::map<std::uint64_t, call> calls_; ///< by ticket
+  /// The key is the ticket.
+  std::map<std::uint64_t, call, std::less<>,
+           runtime::block_allocator<std::pair<const std::uint64_t, call>>>
+      calls_;
   std::size_t bytes_ = 0;
 };
 

@@ -39,9 +39,9 @@ constexpr std::uint64_t idle_fetch_session_ns = 30 * s_in_ns;
 /// JoinGroup and SyncGroup wait for the other members, for as long as those allow.
 constexpr std::uint64_t rebalance_wait_ns = 24ULL * 3600 * s_in_ns;
 
-/// Returns how many bytes of records the node reads for a request. An answer holds reply buffers
-/// until it has left. So it is longer than LWP's only if the client has raised the limit of a
-/// single partition, as consumers do that are far away.
+/// Returns how many bytes of records the node reads for a request, without runs. An answer holds
+/// reply buffers until it has left. So it is longer than LWP's only if the client has raised the
+/// limit of a single partition, as consumers do that are far away.
 std::uint32_t answer_bytes_for(std::int32_t max_bytes, std::int32_t partition_bytes) noexcept {
   const auto most = std::clamp(static_cast<std::uint32_t>(std::max(partition_bytes, 0)),
                                fetched_bytes_max, long_fetched_bytes_max);
@@ -529,7 +529,7 @@ task<> session::fetch() {
       wanted->max_wait_ms = wait_ms;
       wanted->min_bytes = static_cast<std::uint32_t>(std::max(request->min_bytes, 0));
       wanted->max_bytes = answer_bytes_for(request->max_bytes, partition_bytes_max_);
-      co_await fetch_from_node(*std::move(wanted));
+      co_await fetch_from_node(*std::move(wanted), request->max_bytes);
     }
   }
   if (is_wide) {
@@ -571,12 +571,16 @@ bool session::choose_replicas(std::string_view rack) {
 }
 
 void session::charge_fetched() {
-  for (const auto& [log, bytes] : fetched_->taken())
+  std::uint64_t all = 0;
+  for (const auto& [log, bytes] : fetched_->taken()) {
     host_.count_fetched(connection_, log, bytes);
+    all += bytes;
+  }
+  response_length_.note_response(all, connection_.now_ns());
   fetched_->set_throttle(throttle_ms(false));
 }
 
-task<> session::fetch_from_node(wire::fetch_partitions_request wanted) {
+task<> session::fetch_from_node(wire::fetch_partitions_request wanted, std::int32_t client_bytes) {
   for (;;) {
     const auto quota_ns = host_.fetch_quota_wait(connection_, wanted);
     if (quota_ns == 0 || !host_.hold_for_quota(connection_, quota_ns))
@@ -585,10 +589,14 @@ task<> session::fetch_from_node(wire::fetch_partitions_request wanted) {
   }
   resumes_fetch_ = wanted.goes_on;
   fetching_ = true;
-  while (!host_.fetch(connection_, wanted)) {
+  const auto extra_bytes = response_length_.extra_bytes(
+      wanted.max_bytes, static_cast<std::uint32_t>(std::max(client_bytes, 0)),
+      connection_.now_ns());
+  while (!host_.fetch(connection_, wanted, extra_bytes)) {
     host_.wants_memory(connection_);
     co_await input_.again();
   }
+  fetch_session_.reuse(std::move(wanted.partitions));
   while (!fetched_ && !fetch_evicted_)
     co_await input_.event();
   if (std::exchange(fetch_evicted_, false))
@@ -601,7 +609,10 @@ void session::send_fetched() {
   for (const auto code : answer->errors())
     count_error(number_of(code));
   auto& body = connection_.body();
-  body.add(std::span{answer->pieces()});
+  if (answer->runs().empty())
+    body.add(std::span{answer->pieces()});
+  else
+    body.stream(answer->pieces(), answer->runs());
   body.hold(answer, answer->lends());
   connection_.send_body();
 }

@@ -26,6 +26,7 @@
 #include "actors/net/connection.hpp"
 #include "actors/net/forwarded_batches.hpp"
 #include "actors/net/protocol.hpp"
+#include "actors/net/response_length.hpp"
 #include "actors/net/socket_ends.hpp"
 #include "runtime/task.hpp"
 #include "wire/kafka/record_batch.hpp"
@@ -220,7 +221,7 @@ class session final : public client_protocol, private request_context, private c
   }
   /// Asks the node for the partitions of the session. Returns without `fetched_` if the node has
   /// evicted the previous fetch: the next call names all partitions.
-  task<> fetch_from_node(wire::fetch_partitions_request wanted);
+  task<> fetch_from_node(wire::fetch_partitions_request wanted, std::int32_t client_bytes);
   task<> wait_for_partitions(std::uint32_t wait_ms);
   void send_fetched();
   void refuse_fetch(error_code why);
@@ -263,6 +264,7 @@ class session final : public client_protocol, private request_context, private c
   // What the node was asked:
   fetch_session fetch_session_;
   std::uint64_t last_fetch_ns_ = 0;
+  response_length response_length_;
   bool fetching_ = false;
   bool resumes_fetch_ = false; ///< the node was asked to continue the previous fetch
   bool fetch_evicted_ = false; ///< and it has evicted that fetch

@@ -59,12 +59,11 @@ struct peer_condition {
   peer_hold held{};
 };
 
-/// Batches that the appends to several followers share.
-using shared_batches = std::shared_ptr<const std::vector<std::byte>>;
-/// The bulk of a frame that is not among the bytes of its write.
+/// A part of a frame's bulk that is not among the bytes of its write.
 struct shared_bulk {
-  std::size_t at = 0;   ///< so many bytes of `frames` leave before it
-  shared_batches bytes; ///< not empty
+  std::size_t at = 0; ///< so many bytes of `frames` leave before it
+  byte_view bytes;    ///< not empty
+  std::shared_ptr<const void> owner;
 };
 
 /// To a link's broker: whole frames, written in this order behind all earlier ones, or lost with

@@ -94,7 +94,8 @@ struct read_logs {
   bool whole_first = false;      ///< the first batch of all is read even above the limits
   bool formats = false;          ///< as in data_fetch
   bool gaps = false;
-  bool lends = false;
+  bool streams = false; ///< The two members mean the same as in fetch_limits.
+  std::uint32_t extra_bytes = 0;
   bool waits_for_buffers = true; ///< as in read_request
   std::vector<log> logs;
 };

@@ -18,6 +18,7 @@
 #include "runtime/buffer_pool.hpp"
 #include "runtime/bytes.hpp"
 #include "runtime/owned_message.hpp"
+#include "runtime/permit_pool.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
 #include "storage/format/producer_table.hpp"
@@ -65,6 +66,7 @@ struct frames {
   std::vector<incoming_batch> batches;
   std::vector<byte_view> pieces;
   std::vector<runtime::buffer_ref> buffers;
+  std::vector<runtime::permit> permits;            ///< See payload_gatherer::permits().
   std::vector<std::vector<std::byte>> own;         ///< payloads in memory of the message's own
   std::atomic<std::uint64_t>* own_bytes = nullptr; ///< counts them while they live
   std::array<std::byte, small_frame_bytes> scratch;
@@ -81,6 +83,7 @@ struct frames {
     batches.clear();
     pieces.clear();
     buffers.clear();
+    permits.clear();
     for (const auto& payload : own)
       own_bytes->fetch_sub(payload.size(), std::memory_order_relaxed);
     own.clear();
@@ -106,6 +109,14 @@ struct frames {
     for (auto& buffer : gathered)
       buffers.push_back(std::move(buffer));
     gathered.clear();
+  }
+  /// The same where some of them are receive buffers, whose permits are taken too.
+  void add(const incoming_batch& batch, std::span<const byte_view> payload,
+           std::vector<runtime::buffer_ref>& gathered, std::vector<runtime::permit>& borrowed) {
+    add(batch, payload, gathered);
+    for (auto& each : borrowed)
+      permits.push_back(std::move(each));
+    borrowed.clear();
   }
   /// The payload lies in this memory.
   void add(const incoming_batch& batch, byte_view payload, std::vector<std::byte> memory) {

@@ -51,6 +51,10 @@ inline constexpr std::uint64_t contended_peer_ns = 2 * s_in_ns;
 /// a further one is parked (connection::park), or closed if there is no memory for that.
 inline constexpr std::uint32_t assembly_waiters_share = 8;
 
+/// Batches that span several receive buffers stay in at most this part of them; further ones are
+/// copied. The waiting connections of the two other shares hold up to three quarters.
+inline constexpr std::uint32_t borrowed_receive_share = 6;
+
 /// Messages under way between two actors. One carries up to a turn's frames or runs, and keeps the
 /// memory for them; more of them would only let a queue grow whose other end is the bottleneck.
 inline constexpr std::size_t messages_in_flight = 64;

@@ -11,10 +11,11 @@
 
 #include "actors/messages/reply_address.hpp"
 #include "runtime/buffer_pool.hpp"
-#include "runtime/lent_memory.hpp"
 #include "runtime/owned_message.hpp"
+#include "runtime/permit_pool.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
+#include "storage/runs/batch_run.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/checksum.hpp"
 
@@ -36,13 +37,14 @@ struct data_fetch {
   std::optional<record_number> record{};
   std::uint32_t max_bytes = 0;
   std::uint32_t min_bytes = 0;
-  std::uint16_t front_bytes = 0; ///< The reply leaves so much room in front of the batches.
-  bool batches = true;           ///< LWP v1's Fetch takes bytes instead of whole batches.
-  bool whole_first = true;       ///< The first batch is read even above max_bytes.
-  bool formats = false;          ///< Batch entries say which payloads are record batches.
-  bool gaps = false;             ///< The client reads compacted parts and sparse batches.
-  bool lends = false;            ///< The reply may have holes: see read_reply::lent.
-  std::uint64_t reader = 0;      ///< The wire::reader_tag names the client of a fetch by record.
+  std::uint16_t front_bytes = 0;    ///< The reply leaves so much room in front of the batches.
+  bool batches = true;              ///< LWP v1's Fetch takes bytes instead of whole batches.
+  bool whole_first = true;          ///< The first batch is read even above max_bytes.
+  bool formats = false;             ///< Batch entries say which payloads are record batches.
+  bool gaps = false;                ///< The client reads compacted parts and sparse batches.
+  std::uint8_t runs_ahead = 0;      ///< The shard loads so many runs before they are asked for.
+  std::uint32_t streamed_bytes = 0; ///< The limit if the reply has runs; 0 allows none.
+  std::uint64_t reader = 0;         ///< The wire::reader_tag names the client of a fetch by record.
 
   void start_at(const wire::read_position& position) noexcept {
     if (const auto* number = std::get_if<record_number>(&position))
@@ -51,6 +53,11 @@ struct data_fetch {
       start = *offset;
   }
 };
+
+/// A fetch of few logs has a short plan, so the shard also loads the runs of the next response.
+[[nodiscard]] constexpr std::uint8_t runs_ahead_for(std::size_t logs) noexcept {
+  return logs == 1 ? 4 : logs <= 4 ? 2 : 0;
+}
 
 /// A reader asks where a batch begins, or where the log ends.
 struct position_lookup {
@@ -138,9 +145,22 @@ struct read_part {
   std::uint32_t buffer = 0; ///< of the reply
   std::uint32_t begin = 0;  ///< of its data
   std::uint64_t bytes = 0;
+  std::uint32_t first_run = 0; ///< With runs, `bytes` counts these, and no buffer has batches.
+  std::uint32_t runs = 0;
   byte_offset damaged; ///< as in read_reply
   byte_offset damaged_end;
   record_places records; ///< with outcome `read`
+
+  /// Takes streamed bytes from the `extra_bytes` of a fetch, and returns those that count against
+  /// its `max_bytes`. These include the partition's header in the response.
+  [[nodiscard]] std::uint64_t charge(std::uint32_t& extra_bytes) const noexcept {
+    constexpr std::uint64_t header_bytes = 64;
+    if (runs == 0)
+      return bytes;
+    const auto extra = bytes < extra_bytes ? static_cast<std::uint32_t>(bytes) : extra_bytes;
+    extra_bytes -= extra;
+    return bytes - extra + header_bytes;
+  }
 };
 
 /// A stretch of a reply's data whose checksum is known, so that it is not computed again.
@@ -175,12 +195,12 @@ struct read_reply {
   byte_offset damaged_end;
   std::vector<runtime::buffer_ref>
       buffers; ///< data from `reply_headroom` in the first, from 0 in the others
-  std::vector<std::uint32_t> sizes; ///< bytes of data in each
-  std::vector<summed_stretch> sums; ///< in order; places in the data of all buffers together
-  /// The cache has lent these bytes of the data, and the buffers have holes in their place.
-  runtime::lent_memory lent;
-  std::vector<read_part> parts; ///< of kind `partitions`
-  std::uint16_t shard = 0;      ///< the same
+  std::vector<std::uint32_t> sizes;     ///< bytes of data in each
+  std::vector<summed_stretch> sums;     ///< in order; places in the data of all buffers together
+  std::vector<storage::batch_run> runs; ///< These batches are read while the response is sent.
+  runtime::permit run_permit;           ///< See storage::run_pool.
+  std::vector<read_part> parts;         ///< of kind `partitions`
+  std::uint16_t shard = 0;              ///< the same
   std::uint64_t received_ns = 0;
 
   read_reply() {
@@ -191,7 +211,10 @@ struct read_reply {
     buffers.clear();
     sizes.clear();
     sums.clear();
-    lent.cut({});
+    if (run_permit != nullptr) {
+      runs = std::vector<storage::batch_run>{};
+      run_permit.reset();
+    }
     parts.clear();
     batch_count = 0;
     catching_up = compacted = false;

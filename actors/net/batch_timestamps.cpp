@@ -34,7 +34,8 @@ std::vector<std::int32_t> records_out_of_time(const wire::timestamp_rules& rules
                                               const record_batch_judge::judged_batch& batch,
                                               std::size_t count_max) {
   std::vector<std::int32_t> positions;
-  wire::kafka::record_reader reader{batch.head, batch.records};
+  std::vector<std::byte> joined;
+  wire::kafka::record_reader reader{batch.head, batch.join_records(joined)};
   for (std::int32_t at = 0; const auto record = reader.next(); ++at)
     if (positions.size() < count_max &&
         !wire::kafka::check_timestamps(rules, record->timestamp, record->timestamp, batch.now_ms))

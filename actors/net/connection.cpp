@@ -229,12 +229,39 @@ void connection::send(byte_view bytes) {
   handle_->send(bytes);
 }
 
+void connection::request_runs() {
+  while (auto request = body_.window() != nullptr ? body_.window()->next_request() : std::nullopt) {
+    request->from = body_address();
+    host_.request_run(*std::move(request));
+  }
+}
+
+void connection::take(run_response response) {
+  if (!open())
+    return;
+  LANCE_CHECK(body_.window() != nullptr, number_);
+  if (body_.window()->take(std::move(response)))
+    host_.activate(*this);
+  else
+    close();
+}
+
 void connection::send_piece() {
+  const bool zero_copy = client.zero_copy_send && !client.encrypted;
+  if (body_.window() != nullptr && body_.unsent().empty()) {
+    body_.refill(zero_copy);
+    request_runs();
+  }
   if (const auto pieces = body_.unsent(); !pieces.empty()) {
     sending_ = true;
     send_began_ns_ = host_.now_ns();
+    if (zero_copy)
+      if (const auto owner = body_.lasting_owner())
+        return body_.advance(handle_->send_zero_copy(pieces, long_reply::send_bytes_max, owner));
     return body_.advance(handle_->send_some(pieces, long_reply::send_bytes_max));
   }
+  if (body_.window() != nullptr)
+    return;
   replied();
   drop_body();
   sending_body_ = false;
@@ -346,6 +373,8 @@ bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarci
     singly_until_ns_ = 0;
     handle_->receive_singly(false);
   }
+  if (body_.window() != nullptr && sending_ && now_ns - send_began_ns_ > s_in_ns)
+    body_.window()->shrink();
   auto torn = client_protocol::torn::none;
   if (protocol_ != nullptr) {
     protocol_->tick();

@@ -51,6 +51,8 @@ class connection_host {
   [[nodiscard]] virtual bool turn_is_over() = 0;
   /// Requests and unsent replies take much of the memory that the lane has for them.
   [[nodiscard]] virtual bool memory_is_scarce() const = 0;
+  /// Sends the request to the shard of its log; connection::take() follows.
+  virtual void request_run(run_request request) = 0;
   /// Nothing of the connection is left in the kernel: it may be used for another client.
   virtual void ended(connection& which) = 0;
   [[nodiscard]] virtual std::uint64_t now_ns() const = 0;
@@ -114,6 +116,7 @@ struct client_notes {
   bool inner = false;     ///< this node speaks with itself
   bool by_second = false; ///< it came by the second listener
   bool encrypted = false;
+  bool zero_copy_send = false;
   bool listed = false;           ///< in the list of active connections
   bool waits_for_send = false;   ///< for a send buffer
   bool waits_for_memory = false; ///< for anything else
@@ -146,6 +149,9 @@ class connection final : public runtime::stream {
   client_notes client;
   /// Hands on what has been received, as far as credit and memory allow, and sends replies.
   void work();
+  /// Takes a run of the response that is being sent. A failed run closes the connection, because
+  /// the client may have the response's length.
+  void take(run_response response);
   void close();
   /// Takes no further requests; closes once every reply has left.
   void drain();
@@ -277,6 +283,7 @@ class connection final : public runtime::stream {
   [[nodiscard]] bool has_send_buffer();
   void send(byte_view bytes);
   void send_piece();
+  void request_runs();
   void drop_body();
   void finish_if_done();
   [[nodiscard]] bool holds_up_others(scarcity wanted) const noexcept;

@@ -27,13 +27,13 @@ void frame_assembler::drop() noexcept {
   running_crc_ = 0;
 }
 
-assembly frame_assembler::next(byte_view& bytes) {
+assembly frame_assembler::next(byte_view& bytes, const runtime::buffer_ref& received) {
   if (delivered_)
     drop();
   pieces_.clear();
   in_place_ = false;
   if (gathering_)
-    return gather(bytes);
+    return gather(bytes, received);
   if (bytes.empty())
     return assembly::need_more;
 
@@ -54,7 +54,7 @@ assembly frame_assembler::next(byte_view& bytes) {
         return assembly::frame;
       }
       bytes = bytes.subspan(wire::frame_header_bytes);
-      return begin_payload(bytes);
+      return begin_payload(bytes, received);
     }
     if (judged.outcome != verdict::need_more)
       return give_up(judged.outcome);
@@ -72,7 +72,7 @@ assembly frame_assembler::next(byte_view& bytes) {
     return give_up(judged.outcome);
   header_have_ = 0;
   const auto begun = begin_frame(judged);
-  return begun == assembly::fault ? begun : begin_payload(bytes);
+  return begun == assembly::fault ? begun : begin_payload(bytes, received);
 }
 
 // No checksum covers the length: one that no frame has may be a corrupted one, and then it is not
@@ -88,12 +88,12 @@ assembly frame_assembler::begin_frame(const wire::judgement& judged) {
 }
 
 // The frame is torn: what follows is the beginning of its payload.
-assembly frame_assembler::begin_payload(byte_view& bytes) {
+assembly frame_assembler::begin_payload(byte_view& bytes, const runtime::buffer_ref& received) {
   if (passing_over_)
     to_pass_ = header_.payload_length;
   else
     gatherer_.begin(header_.payload_length);
-  return gather(bytes);
+  return gather(bytes, received);
 }
 
 assembly frame_assembler::pass_over(byte_view& bytes) {
@@ -104,13 +104,13 @@ assembly frame_assembler::pass_over(byte_view& bytes) {
   return to_pass_ > 0 ? assembly::need_more : deliver();
 }
 
-assembly frame_assembler::gather(byte_view& bytes) {
+assembly frame_assembler::gather(byte_view& bytes, const runtime::buffer_ref& received) {
   if (passing_over_)
     return pass_over(bytes);
   while (gatherer_.missing() > 0) {
     if (bytes.empty())
       return assembly::need_more;
-    const auto copied = gatherer_.take(bytes);
+    const auto copied = gatherer_.take(bytes, received);
     if (copied.empty())
       return assembly::no_memory;
     running_crc_ = wire::checksum_update(kind(), running_crc_, copied);

@@ -33,7 +33,8 @@ class frame_assembler {
   /// Takes bytes from the front of `bytes` (and shortens it) until a frame is whole or none are
   /// left. With `frame`, header() and pieces() hold until the next call. After the fault too_large,
   /// a payload that no frame of the protocol has, header() holds.
-  [[nodiscard]] assembly next(byte_view& bytes);
+  /// The bytes lie in `received`, where those of a torn frame may stay.
+  [[nodiscard]] assembly next(byte_view& bytes, const runtime::buffer_ref& received = {});
   /// From the next frame on.
   void set_payload_limit(std::uint32_t bytes) noexcept { limit_ = bytes; }
   /// The limit may exceed the pool. A payload that does so has one piece, and no buffers.
@@ -54,6 +55,7 @@ class frame_assembler {
   /// The pooled buffers a torn large frame was gathered in; empty otherwise. May be moved out.
   [[nodiscard]] std::vector<runtime::buffer_ref>& buffers() noexcept { return gatherer_.buffers(); }
 
+  [[nodiscard]] std::vector<runtime::permit>& permits() noexcept { return gatherer_.permits(); }
   /// The sum this peer uses; ISO-HDLC before its first header.
   [[nodiscard]] wire::checksum_kind kind() const noexcept {
     return kind_.value_or(wire::checksum_kind::iso_hdlc);
@@ -69,8 +71,8 @@ class frame_assembler {
  private:
   assembly give_up(wire::verdict why) noexcept;
   assembly begin_frame(const wire::judgement& judged);
-  assembly begin_payload(byte_view& bytes);
-  assembly gather(byte_view& bytes);
+  assembly begin_payload(byte_view& bytes, const runtime::buffer_ref& received);
+  assembly gather(byte_view& bytes, const runtime::buffer_ref& received);
   assembly pass_over(byte_view& bytes);
   assembly deliver() noexcept;
   void drop() noexcept;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/messages/read_messages.hpp"
+#include "actors/net/run_window.hpp"
 
 namespace lance::actors {
 
@@ -26,6 +27,17 @@ class long_reply {
   void add(std::span<const byte_view> pieces) {
     pieces_.insert(pieces_.end(), pieces.begin(), pieces.end());
   }
+  /// Runs lie between the pieces. Both lists stay while the reply does.
+  void stream(std::span<const byte_view> pieces, std::span<const placed_run> runs) {
+    stream_ = std::make_unique<streamed>(streamed{run_window{runs}, pieces});
+  }
+  /// Returns null unless runs are left.
+  [[nodiscard]] run_window* window() noexcept { return stream_ ? &stream_->window : nullptr; }
+  /// Refills unsent() of a streamed reply after the socket has taken all, as far as runs are
+  /// loaded. With `zero_copy` a run is not sent together with other pieces.
+  void refill(bool zero_copy);
+  /// Returns the owner of unsent() if the kernel may keep these bytes beyond the reply.
+  [[nodiscard]] std::shared_ptr<const void> lasting_owner() const;
   /// A whole reply. Each part of it has its own time to leave.
   void add(std::vector<std::byte> frame) {
     frame_ = std::move(frame);
@@ -57,6 +69,7 @@ class long_reply {
       pieces_ = std::vector<byte_view>{};
     pieces_.clear();
     frame_ = std::vector<std::byte>{}; // frees its memory, which `= {}` does not
+    stream_.reset();
     read_.reset();
     memory_.reset();
     next_ = 0;
@@ -64,6 +77,14 @@ class long_reply {
   }
 
  private:
+  struct streamed {
+    run_window window;
+    std::span<const byte_view> others;
+    std::size_t others_taken = 0;
+    bool sends_run = false;
+  };
+
+  std::unique_ptr<streamed> stream_;
   std::vector<byte_view> pieces_;
   std::size_t next_ = 0;
   std::vector<std::byte> frame_;

@@ -91,7 +91,7 @@ bool lwp_protocol::read(received_bytes& from) {
       assembler_.allow_beyond_pool();
     }
     auto rest = from.front();
-    const auto step = assembler_.next(rest);
+    const auto step = assembler_.next(rest, from.lent());
     from.read_up_to(rest.size());
     switch (step) {
     case assembly::frame:
@@ -410,7 +410,7 @@ bool lwp_protocol::ingest(const incoming_batch& batch, received_bytes& from) {
   if (stays)
     to->add(batch, pieces.front(), received);
   else if (!copied)
-    to->add(batch, pieces, assembler_.buffers());
+    to->add(batch, pieces, assembler_.buffers(), assembler_.permits());
   else if (pieces.front().size() <= small_frame_bytes)
     to->add_copy(batch, pieces.front());
   else

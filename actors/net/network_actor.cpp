@@ -26,6 +26,7 @@
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "runtime/tls_counter.hpp"
+#include "runtime/uring.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/error_reply.hpp"
 #include "wire/transaction_commands.hpp"
@@ -132,11 +133,21 @@ caf::behavior network_actor::make_behavior() {
   if (memory_.plain != nullptr)
     memory_.plain->on_return(&network_actor::feed, this);
   now_ns_ = home_lane().time().steady_ns();
+  budget_.allow_borrowing(home_lane().receive_pool().count() / borrowed_receive_share);
+  if (const auto* ring = home_lane().io().ring();
+      options_.zero_copy_send && options_.number == 0 &&
+      (ring == nullptr || !ring->capabilities().zero_copy_send))
+    runtime::log(runtime::log_level::warning, "zero_copy_send_ignored",
+                 {{"reason", "network.zero_copy_send needs io_uring and Linux 6.1"}});
   set_default_handler(caf::drop);
   return {
       [this](runtime::message_ref<outcomes>& settled) { take(*settled); },
       [this](runtime::message_ref<read_reply>& reply) { fetches_.take(std::move(reply), now_ns_); },
       [this](const logs_changed& news) { fetches_.take(news, now_ns_); },
+      [this](run_response& response) {
+        if (auto* to = find(response.to))
+          to->take(std::move(response));
+      },
       [this](control_reply& reply) { take(reply); },
       [this](forward_replies& replies) { take(replies); },
       [this](network_routes& routes) {
@@ -379,6 +390,7 @@ bool network_actor::begin(connection& fresh, int socket, bool by_second) {
     // The address is read at once: after a reset the socket no longer tells it.
     fresh.client.stranger.address = peer_end(socket).host;
     fresh.client.by_second = by_second;
+    fresh.client.zero_copy_send = options_.zero_copy_send;
     fresh.client.encrypted = options_.tls != nullptr;
     fresh.client.payload_limit = logins_.payload_limit_of(fresh);
     return true;
@@ -439,6 +451,8 @@ void network_actor::expired(std::uint64_t now_ns) {
   }
   requests_.report();
   record_batches_.release_memory();
+  if (auto* ring = home_lane().io().ring())
+    metrics_.add(counter::zero_copy_sends, ring->take_notifications());
   if (const auto most = options_.places->limit(); options_.places->used() < most - most / 8)
     press(false);
   metrics_.set(gauge::queue_saturation, memory_.frames_messages.under_way());

@@ -63,6 +63,7 @@ struct network_options {
   stall_report* stalls = nullptr;  ///< outlives the actor; null: nothing is reported
   client_table* clients = nullptr; ///< The table outlives the actor. Without it nothing is listed.
   bool allow_plaintext = false;    ///< A port with TLS also serves clients without it.
+  bool zero_copy_send = false;
 };
 
 /// Memory of one network actor; made before the actor system and destroyed after it.
@@ -112,6 +113,7 @@ class network_actor final : public runtime::resident_actor<>,
   [[nodiscard]] bool turn_is_over() override;
   [[nodiscard]] bool memory_is_scarce() const override { return requests_.scarce(); }
   void ended(connection& which) override;
+  void request_run(run_request request) override;
   [[nodiscard]] std::uint64_t now_ns() const override { return now_ns_; }
 
   // -- protocol_host
@@ -133,7 +135,8 @@ class network_actor final : public runtime::resident_actor<>,
   bool request(connection& from, const client_frame& frame) override;
   std::uint64_t fetch_quota_wait(connection& from,
                                  const wire::fetch_partitions_request& wanted) override;
-  bool fetch(connection& from, const wire::fetch_partitions_request& wanted) override;
+  bool fetch(connection& from, const wire::fetch_partitions_request& wanted,
+             std::uint32_t extra_bytes) override;
   void wants_memory(connection& which) override;
   void wants_assembly(connection& which) override;
   [[nodiscard]] node_view view() const override {
@@ -250,8 +253,9 @@ class network_actor final : public runtime::resident_actor<>,
 
   // network_fetches.cpp
   bool fetch_partitions(connection& from, byte_view payload);
-  void begin_fetch(connection& from, const wire::fetch_partitions_request& request, bool lends,
-                   bool from_follower);
+  /// Without `extra_bytes` the response is not streamed.
+  void begin_fetch(connection& from, const wire::fetch_partitions_request& request,
+                   std::optional<std::uint32_t> extra_bytes, bool from_follower);
   /// The pools that connections wait for at this moment.
   [[nodiscard]] connection::scarcity scarce_pools();
   /// `reads`: records, not only where the partitions begin and end.

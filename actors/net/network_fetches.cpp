@@ -49,11 +49,12 @@ bool network_actor::fetch_partitions(connection& from, byte_view payload) {
                     : "invalid FetchPartitions request: the payload does not match the command");
     return true;
   }
-  begin_fetch(from, *request, false, false);
+  begin_fetch(from, *request, std::nullopt, false);
   return true;
 }
 
-bool network_actor::fetch(connection& from, const wire::fetch_partitions_request& wanted) {
+bool network_actor::fetch(connection& from, const wire::fetch_partitions_request& wanted,
+                          std::uint32_t extra_bytes) {
   constexpr auto code = wire::command::fetch_partitions;
   if (!knows(from)) { // The client's token has just ended, and the gate judges only frames.
     const auto payload = wire::encode(wanted);
@@ -62,13 +63,12 @@ bool network_actor::fetch(connection& from, const wire::fetch_partitions_request
     return request(from, {wire::seal(wire::control_header(code), kind, piece), kind, {&piece, 1}});
   }
   note_request(from, code);
-  // TLS makes a record and a send of each piece, so it is faster with long ones that were copied.
-  begin_fetch(from, wanted, !from.client.encrypted, from.client.followers.has_value());
+  begin_fetch(from, wanted, extra_bytes, from.client.followers.has_value());
   return true;
 }
 
 void network_actor::begin_fetch(connection& from, const wire::fetch_partitions_request& request,
-                                bool lends, bool from_follower) {
+                                std::optional<std::uint32_t> extra_bytes, bool from_follower) {
   from.expect_wait(request.max_wait_ms * ms_in_ns);
   from.client.activity.fetches = request.max_bytes > 0;
   const auto most = from.client.wide_fetches ? long_fetched_bytes_max : fetched_bytes_max;
@@ -85,7 +85,8 @@ void network_actor::begin_fetch(connection& from, const wire::fetch_partitions_r
                       .isolation = wire::isolation_of(request.uncommitted),
                       .remembered = from.client.wide_fetches,
                       .only_waits = request.only_waits,
-                      .lends = lends,
+                      .streams = extra_bytes.has_value(),
+                      .extra_bytes = extra_bytes.value_or(0),
                       .reader = wire::tag_of_reader(from.client.id, from.client.stranger.address),
                       .from_follower = from_follower};
   if (request.goes_on)
@@ -298,6 +299,11 @@ void network_actor::tell(std::size_t shard, fetch_step what) {
       return memory_.read_messages.send(to, std::move(message), context());
     }
   std::visit([&](auto& each) { send(to, std::move(each)); }, what);
+}
+
+void network_actor::request_run(run_request request) {
+  const auto& to = routes_.storage[shard_of(request.run.log)];
+  send(to, std::move(request));
 }
 
 bool network_actor::ask(node_id node, const reply_address& from,

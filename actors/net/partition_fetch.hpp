@@ -47,8 +47,10 @@ struct fetch_limits {
   wire::isolation isolation = wire::isolation::committed;
   /// The client's protocol remembers the partitions itself, so an eviction need not keep them.
   bool remembered = false;
-  bool only_waits = false;    ///< The flag means the same as in wire::fetch_partitions_request.
-  bool lends = false;         ///< The flag means the same as in data_fetch.
+  bool only_waits = false; ///< The flag means the same as in wire::fetch_partitions_request.
+  bool streams = false;    ///< The shards here may plan runs instead of reading batches.
+  std::uint32_t extra_bytes =
+      0;                      ///< Runs may exceed `max_bytes` by so much, as they take no memory.
   std::uint64_t reader = 0;   ///< The tag means the same as in data_fetch.
   bool from_follower = false; ///< The flag means the same as in read_request.
 

@@ -36,6 +36,9 @@ read_part part_of(const read_reply& reply) {
   part.damaged = reply.damaged;
   part.damaged_end = reply.damaged_end;
   part.bytes = std::accumulate(reply.sizes.begin(), reply.sizes.end(), std::uint64_t{0});
+  part.runs = static_cast<std::uint32_t>(reply.runs.size());
+  for (const auto& each : reply.runs)
+    part.bytes += each.payload_bytes;
   return part;
 }
 
@@ -144,13 +147,16 @@ read_request partition_fetches::request_for(const open_fetch& one) const {
     return request;
   }
   const auto most = std::min(asked.max_bytes, limits.max_bytes);
-  data_fetch data{.max_bytes = most,
-                  .min_bytes = std::min(limits.min_bytes, std::max(most, 1U)),
-                  .front_bytes = front_bytes_for(limits),
-                  .formats = limits.formats,
-                  .gaps = limits.gaps,
-                  .lends = limits.lends,
-                  .reader = limits.reader};
+  data_fetch data{
+      .max_bytes = most,
+      .min_bytes = std::min(limits.min_bytes, std::max(most, 1U)),
+      .front_bytes = front_bytes_for(limits),
+      .formats = limits.formats,
+      .gaps = limits.gaps,
+      .runs_ahead = runs_ahead_for(1),
+      .streamed_bytes =
+          limits.streams ? std::min(asked.max_bytes, limits.max_bytes + limits.extra_bytes) : 0,
+      .reader = limits.reader};
   data.start_at(asked.start);
   request.what = data;
   return request;
@@ -257,7 +263,8 @@ void partition_fetches::carry_out(std::uint64_t fetch, open_fetch& one,
     wanted.front_bytes = front_bytes_for(one.limits_asked);
     wanted.formats = one.limits_asked.formats;
     wanted.gaps = one.limits_asked.gaps;
-    wanted.lends = one.limits_asked.lends;
+    wanted.streams = one.limits_asked.streams;
+    wanted.extra_bytes = one.limits_asked.extra_bytes;
     wanted.waits_for_buffers = !one.gave_up;
     one.core->wanted_of(step.from, wanted);
     return host_.tell(source.shard, std::move(wanted));
@@ -407,7 +414,7 @@ void partition_fetches::take(runtime::message_ref<read_reply> reply, std::uint64
   }
   std::uint64_t bytes = 0;
   for (const auto& part : reply->parts)
-    bytes += part.bytes;
+    bytes += part.charge(one->limits_asked.extra_bytes);
   const auto source = source_of(*one, reply->shard);
   one->came.shards.push_back({one->core->sources()[source].parts, std::move(reply)});
   one->core->read(bytes);

@@ -96,10 +96,11 @@ class protocol_host {
   /// message is to be had now, come again.
   virtual bool request(connection& from, const client_frame& frame) = 0;
   /// The two functions work like quota_wait() and request() for a decoded FetchPartitions. The
-  /// replies of this node's shards may have holes then (read_reply::lent).
+  /// replies of this node's shards may have runs then, within fetch_limits::extra_bytes.
   [[nodiscard]] virtual std::uint64_t
   fetch_quota_wait(connection& from, const wire::fetch_partitions_request& wanted) = 0;
-  virtual bool fetch(connection& from, const wire::fetch_partitions_request& wanted) = 0;
+  virtual bool fetch(connection& from, const wire::fetch_partitions_request& wanted,
+                     std::uint32_t extra_bytes) = 0;
   /// Messages are missing, or room on the way to another node.
   virtual void wants_memory(connection& which) = 0;
   /// A torn request needs more pooled buffers than are free. The host may close the connection.

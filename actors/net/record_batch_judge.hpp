@@ -27,6 +27,10 @@ class record_batch_judge {
     std::int64_t oldest_ms = -1; ///< The oldest timestamp is the first one's if none were counted.
     std::int64_t now_ms = 0;     ///< The caller compares the timestamps with this time.
     bool concatenated = false;   ///< The counted records lie in several compressed streams.
+    std::span<const byte_view> scattered{}; ///< The payload, if it stands in for `records`.
+
+    /// Returns the counted records, for which it may need `memory`.
+    [[nodiscard]] byte_view join_records(std::vector<std::byte>& memory) const;
     /// Returns by how many bytes decompression made a batch of this size larger.
     [[nodiscard]] std::size_t growth(std::size_t batch_bytes) const noexcept {
       const auto expanded = wire::kafka::batch_head_bytes + records.size();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/messages/limits.hpp"
+#include "runtime/block_cache.hpp"
 #include "runtime/bytes.hpp"
 #include "runtime/check.hpp"
 #include "runtime/result.hpp"
@@ -109,9 +110,19 @@ class reply_queue {
     return first_ != next_ && at(first_).ready ? &at(first_) : nullptr;
   }
   void pop() noexcept {
-    if (at(first_).whole)
-      whole_bytes_ -= memory_of(whole_.extract(first_).mapped());
+    constexpr std::size_t spare_bytes_max = 256;
+    if (at(first_).whole) {
+      const auto sent = whole_.extract(first_);
+      whole_bytes_ -= memory_of(sent.mapped());
+      if (sent.mapped().capacity() <= spare_bytes_max)
+        spare_ = std::move(sent.mapped());
+    }
     ++first_;
+  }
+  /// Returns an empty vector, with the memory of a short reply that has left if there is one.
+  [[nodiscard]] std::vector<std::byte> take_spare() noexcept {
+    spare_.clear();
+    return std::exchange(spare_, {});
   }
   /// Takes back the ticket opened last, whose request could not be handed on yet.
   void retract() noexcept { --next_; }
@@ -134,8 +145,13 @@ class reply_queue {
     ring_ = std::move(larger);
   }
 
-  std::vector<reply_slot> ring_;                                    // a power of two
-  std::unordered_map<std::uint64_t, std::vector<std::byte>> whole_; // encoded ones, by ticket
+  std::vector<reply_slot> ring_; // a power of two
+  // encoded ones, by ticket
+  std::unordered_map<
+      std::uint64_t, std::vector<std::byte>, std::hash<std::uint64_t>, std::equal_to<>,
+      runtime::block_allocator<std::pair<const std::uint64_t, std::vector<std::byte>>>>
+      whole_;
+  std::vector<std::byte> spare_;
   std::size_t whole_bytes_ = 0;
   std::uint64_t first_ = 0;
   std::uint64_t next_ = 0;

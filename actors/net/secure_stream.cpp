@@ -33,6 +33,7 @@ secure_stream::begin(runtime::reactor& io, int socket,
   undecided_ = allows_plaintext;
   plaintext_ = false;
   unsent_ = {};
+  following_ = {};
   socket_ = &io.add(socket, *this);
   return static_cast<runtime::socket_handle*>(this);
 }
@@ -115,7 +116,7 @@ bool secure_stream::encrypt() {
     return false;
   }
   const auto room = room_out();
-  const auto size = tls_->write(unsent_, room);
+  const auto size = tls_->write(unsent_, following_, room);
   if (size == 0)
     return false; // failed meanwhile: told below
   sending_ = true;
@@ -243,6 +244,18 @@ void secure_stream::send(byte_view data) {
     host_.again(*this); // together with what else the connection has to do this turn
 }
 
+std::size_t secure_stream::send_some(std::span<const byte_view> pieces, std::size_t most_bytes) {
+  if (plaintext_)
+    return socket_->send_some(pieces, most_bytes);
+  std::size_t taken = 1;
+  for (auto bytes = pieces.front().size();
+       taken < pieces.size() && bytes + pieces[taken].size() <= most_bytes; ++taken)
+    bytes += pieces[taken].size();
+  following_ = pieces.subspan(1, taken - 1);
+  send(pieces.front());
+  return taken;
+}
+
 void secure_stream::end_sending() {
   if (plaintext_)
     return socket_->end_sending();
@@ -325,6 +338,7 @@ void secure_stream::sent(std::int32_t error) {
     if (owes_sent_) {
       owes_sent_ = false;
       unsent_ = {};
+      following_ = {};
       owner_->sent(error);
     } else {
       peer_ended_ = true;

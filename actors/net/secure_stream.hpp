@@ -83,9 +83,11 @@ class secure_stream final : public runtime::stream, public runtime::socket_handl
   void pause_receive() override;
   void receive_singly(bool on) override { socket_->receive_singly(on); }
   void send(byte_view data) override;
-  std::size_t send_some(std::span<const byte_view> pieces, std::size_t most_bytes) override {
-    return plaintext_ ? socket_->send_some(pieces, most_bytes)
-                      : socket_handle::send_some(pieces, most_bytes);
+  std::size_t send_some(std::span<const byte_view> pieces, std::size_t most_bytes) override;
+  std::size_t send_zero_copy(std::span<const byte_view> pieces, std::size_t most_bytes,
+                             const std::shared_ptr<const void>& owner) override {
+    return plaintext_ ? socket_->send_zero_copy(pieces, most_bytes, owner)
+                      : send_some(pieces, most_bytes);
   }
   void end_sending() override;
   void close() override;
@@ -133,6 +135,7 @@ class secure_stream final : public runtime::stream, public runtime::socket_handl
 
   // out
   byte_view unsent_;                     // the connection's
+  std::span<const byte_view> following_; // These leave after unsent_, in the same send.
   bool owes_sent_ = false;               // the connection waits for sent()
   runtime::buffer_ref out_;              // ciphertext with the socket, or,
   std::unique_ptr<std::byte[]> own_out_; // where no buffer was left, one record of it

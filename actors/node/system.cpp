@@ -50,7 +50,10 @@ std::int64_t seconds_now(const runtime::clock& clock) {
 storage::options storage_options(const config::config& values, const choice& chosen) {
   storage::options options;
   options.segment_bytes = values.io.segment_bytes;
-  options.preallocate_bytes = values.io.preallocate;
+  if (values.io.preallocate >= 0) {
+    options.preallocate_bytes = static_cast<std::uint64_t>(values.io.preallocate);
+    options.zeroed_group_bytes = storage::max_segment_bytes;
+  }
   options.read_depth = static_cast<std::uint32_t>(values.io.read_depth);
   options.scrub_bytes_per_s = values.io.scrub_bytes_per_s;
   options.scrub_interval_ns = values.io.scrub_interval_s * s_in_ns;

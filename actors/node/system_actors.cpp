@@ -174,6 +174,7 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
     else if (options.idle_timeout_ns != 0) // That timeout holds for all clients.
       options.kafka_idle_ns = 0;
     options.tcp_nodelay = values.network.tcp_nodelay;
+    options.zero_copy_send = values.network.zero_copy_send;
     options.tls = tls;
     options.allow_plaintext = values.tls.allow_plaintext;
     options.clients = &clients_;

@@ -33,6 +33,7 @@ result<std::unique_ptr<node_memory::shard>> make_shard_memory(const choice& chos
        {wanted_pool{made->ingestion.chunks, memory.append.count, memory.append.bytes},
         wanted_pool{made->storage.replies, memory.reply.count, memory.reply.bytes},
         wanted_pool{made->storage.reads, memory.read.count, memory.read.bytes},
+        wanted_pool{made->storage.runs, memory.runs.count, memory.runs.bytes},
         wanted_pool{made->storage.copies, alone ? 1 : memory.append.count, memory.append.bytes},
         wanted_pool{made->storage.blocks, memory.blocks.count, memory.blocks.bytes},
         wanted_pool{made->storage.wal, wal_count, runtime::wal_buffer_bytes}}) {
@@ -113,8 +114,8 @@ std::vector<runtime::lane_options> node_memory::lanes(const config::config& valu
     const auto& own = shards[i]->storage;
     auto& io = lanes[chosen.plan.shards[i].io_lane];
     add(lanes[chosen.plan.shards[i].ingest_lane].own_pools, {chunks});
-    add(io.own_pools,
-        {own.replies.get(), own.reads.get(), own.copies.get(), own.blocks.get(), own.wal.get()});
+    add(io.own_pools, {own.replies.get(), own.reads.get(), own.runs.get(), own.copies.get(),
+                       own.blocks.get(), own.wal.get()});
     add(io.file_pools, {chunks, own.reads.get(), own.copies.get(), own.blocks.get()});
   }
   return lanes;

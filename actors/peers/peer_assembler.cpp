@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/check.hpp"
+#include "runtime/spare_vectors.hpp"
 
 namespace lance::actors {
 
@@ -19,7 +20,8 @@ constexpr std::size_t reused_bytes_max = 16 * KiB;
 
 void peer_assembler::part::expect(std::size_t size) {
   bytes.clear();
-  bytes.reserve(size);
+  if (bytes.capacity() < size)
+    bytes = runtime::take_spare_vector(size);
   length = size;
   there = 0;
 }
@@ -40,6 +42,19 @@ byte_span peer_assembler::room() {
   if (head_there_ < head_.size())
     return byte_span{head_}.subspan(head_there_);
   return body_.whole() ? bulk_.room() : body_.room();
+}
+
+std::size_t peer_assembler::copy(byte_view bytes) {
+  auto& filling = body_.whole() ? bulk_ : body_;
+  if (head_there_ == head_.size() && filling.there == filling.bytes.size()) {
+    bytes = bytes.first(std::min(bytes.size(), filling.length - filling.there));
+    filling.bytes.insert(filling.bytes.end(), bytes.begin(), bytes.end());
+  } else {
+    const auto to = room();
+    bytes = bytes.first(std::min(bytes.size(), to.size()));
+    std::ranges::copy(bytes, to.begin());
+  }
+  return bytes.size();
 }
 
 result<std::optional<peer_frame>> peer_assembler::filled(std::size_t bytes) {

@@ -27,6 +27,8 @@ class peer_assembler {
  public:
   /// Where the next bytes belong; never empty. Holds until filled().
   [[nodiscard]] byte_span room();
+  /// Copies the first of the bytes to that place without clearing it. Returns their number.
+  [[nodiscard]] std::size_t copy(byte_view bytes);
   /// So many were put there, at most all of it. Answers with a frame as soon as it is whole.
   /// Errors: bad_frame, after which the stream means nothing.
   [[nodiscard]] result<std::optional<peer_frame>> filled(std::size_t bytes);
@@ -35,9 +37,10 @@ class peer_assembler {
   /// has not called filled() since it got that frame.
   void reuse(std::vector<std::byte> body) noexcept;
 
-  /// Header and body are there, and the bulk is not.
-  [[nodiscard]] bool in_bulk() const noexcept { return body_holds_; }
-
+  /// Returns 0 until header and body are there.
+  [[nodiscard]] std::size_t missing_bulk() const noexcept {
+    return body_holds_ ? bulk_.length - bulk_.there : 0;
+  }
   /// From here on any frame may come.
   void greeted() noexcept { greeted_ = true; }
 

@@ -111,7 +111,7 @@ caf::behavior peer_broker::make_behavior() {
           return;
         auto bytes = what.frames.size();
         for (const auto& each : what.shared)
-          bytes += each.bytes->size();
+          bytes += each.bytes.size();
         writers_.push_back({std::move(what.from), bytes});
         stream_.write(std::move(what.frames), std::move(what.shared));
         flush();
@@ -196,10 +196,15 @@ void peer_broker::take_frames(byte_view bytes) {
 // read.
 void peer_broker::read_bulk() {
   std::array<std::byte, short_frames_bytes> short_frames;
+  bool was_long = false;
   for (std::size_t came = 0; stage_ == stage::open && descriptor_ >= 0 && came < bulk_turn_bytes;) {
     const auto place = stream_.room();
-    const bool in_place = place.size() >= read_bytes_min;
-    const auto room = in_place ? place : byte_span{short_frames};
+    const bool in_place = !place.empty();
+    // A long frame is likely to follow a long one, and only its header should be copied.
+    const auto room = in_place ? place
+                               : byte_span{short_frames}.first(was_long ? greeting_read_bytes
+                                                                        : short_frames_bytes);
+    was_long = in_place;
     const auto bytes = receive_now(descriptor_, room);
     if (bytes == 0)
       return;
@@ -396,6 +401,8 @@ void peer_broker::flush() {
     return;
   if (stream_.all_sent())
     return send_directly();
+  if (stream_.tls() == nullptr)
+    return;
   auto& out = wr_buf(socket_);
   const auto before = out.size();
   stream_.produce(out);
@@ -406,7 +413,8 @@ void peer_broker::flush() {
 }
 
 // CAF has nothing of ours. It would copy the bytes, ask the kernel whether the socket takes them,
-// and send them in its next turn: so it gets only what the socket does not take now.
+// and send them in its next turn: so it gets only what the socket does not take now. Without TLS it
+// gets just a few of these bytes, whose departure shows that the socket has room again.
 void peer_broker::send_directly() {
   std::array<byte_view, send_pieces_max> pieces;
   for (auto next = stream_.plain(pieces); !next.empty(); next = stream_.plain(pieces)) {
@@ -420,6 +428,12 @@ void peer_broker::send_directly() {
       break;
   }
   auto& out = wr_buf(socket_);
+  if (stream_.tls() == nullptr) {
+    stream_.produce(out, 1 * KiB);
+    if (!out.empty())
+      caf::io::broker::flush(socket_);
+    return;
+  }
   for (stream_.produce(out); !out.empty(); stream_.produce(out)) {
     const byte_view bytes = std::as_bytes(std::span{out});
     const auto taken = send_some({&bytes, 1});

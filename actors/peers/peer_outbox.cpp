@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "cluster/replica/message_bytes.hpp"
+#include "runtime/spare_vectors.hpp"
 #include "storage/format/batch_header.hpp"
 
 namespace lance::actors {
@@ -28,6 +29,17 @@ static_assert(1 * KiB + named.runs * sizeof(cluster::term_run) +
                   named.memberships * membership_bytes <=
               wire::peer_body_bytes_max);
 
+struct copied_bulk {
+  explicit copied_bulk(byte_view from) : bytes(runtime::take_spare_vector(from.size())) {
+    bytes.assign(from.begin(), from.end());
+  }
+  ~copied_bulk() { runtime::return_spare_vector(std::move(bytes)); }
+  copied_bulk(const copied_bulk&) = delete;
+  copied_bulk& operator=(const copied_bulk&) = delete;
+
+  std::vector<std::byte> bytes;
+};
+
 } // namespace
 
 // A probe has no batches, but must not overtake those before it: its answer tells the leader which
@@ -39,7 +51,8 @@ wire::peer_lane peer_outbox::lane_of(const cluster::message& what) noexcept {
   return ordered ? wire::peer_lane::bulk : wire::peer_lane::control;
 }
 
-void peer_outbox::add(const cluster::message& what, std::span<const byte_view> beside) {
+void peer_outbox::add(const cluster::message& what, std::span<const byte_view> beside,
+                      append_loans* loans) {
   if (lane_of(what) == wire::peer_lane::control) {
     if (control_.empty())
       control_.reserve(previous_control_bytes_ + head_room_bytes);
@@ -54,18 +67,26 @@ void peer_outbox::add(const cluster::message& what, std::span<const byte_view> b
   for (const auto& piece : beside)
     size += piece.size();
   if (bulk_.empty())
-    bulk_.reserve(std::max(previous_bulk_bytes_, size) + head_room_bytes);
+    bulk_.reserve(previous_bulk_bytes_ + head_room_bytes);
   add_head(what, size);
   for (const auto& piece : beside)
-    bulk_.insert(bulk_.end(), piece.begin(), piece.end());
+    add_bulk(piece, loans);
 }
 
-void peer_outbox::add_shared(const cluster::message& what, shared_batches batches) {
-  if (bulk_.empty())
-    bulk_.reserve(previous_bulk_bytes_ + head_room_bytes);
-  add_head(what, batches->size());
-  shared_bytes_ += batches->size();
-  shared_.push_back({bulk_.size(), std::move(batches)});
+// Long copies get their own memory, because the frames would copy them again whenever they grow.
+void peer_outbox::add_bulk(byte_view bytes, append_loans* loans) {
+  auto owner = loans != nullptr ? loans->lend(bytes) : nullptr;
+  if (owner == nullptr && bytes.size() < runtime::spare_vector_bytes_min) {
+    bulk_.insert(bulk_.end(), bytes.begin(), bytes.end());
+    return;
+  }
+  if (owner == nullptr) {
+    const auto copy = std::make_shared<copied_bulk>(bytes);
+    bytes = copy->bytes;
+    owner = copy;
+  }
+  shared_bytes_ += bytes.size();
+  shared_.push_back({bulk_.size(), bytes, std::move(owner)});
 }
 
 // Encodes the header and the body of a frame on the bulk lane in their place.

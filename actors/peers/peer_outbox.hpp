@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/messages/cluster_messages.hpp"
+#include "actors/peers/append_loans.hpp"
 #include "cluster/raft/raft_message.hpp"
 #include "runtime/bytes.hpp"
 #include "wire/peer.hpp"
@@ -20,10 +21,10 @@ class peer_outbox {
  public:
   [[nodiscard]] static wire::peer_lane lane_of(const cluster::message& what) noexcept;
 
-  /// Copies what travels beside: the views hold during the call.
-  void add(const cluster::message& what, std::span<const byte_view> beside);
-  /// Adds an append without copying its batches, which are not empty.
-  void add_shared(const cluster::message& what, shared_batches batches);
+  /// Copies what travels beside, as far as `loans` does not lend it. The views hold during the
+  /// call.
+  void add(const cluster::message& what, std::span<const byte_view> beside,
+           append_loans* loans = nullptr);
 
   [[nodiscard]] bool empty(wire::peer_lane lane) const noexcept { return bytes(lane) == 0; }
   [[nodiscard]] std::size_t bytes(wire::peer_lane lane) const noexcept {
@@ -34,6 +35,7 @@ class peer_outbox {
 
  private:
   void close_frame();
+  void add_bulk(byte_view bytes, append_loans* loans);
   void add_head(const cluster::message& what, std::size_t bulk_bytes);
 
   std::vector<std::byte> control_; // closed frames, then the one being filled

@@ -147,7 +147,7 @@ void cut(int descriptor) noexcept {
 
 std::size_t send_now(int descriptor, std::span<const byte_view> pieces) noexcept {
   LANCE_CHECK(pieces.size() <= send_pieces_max, pieces.size());
-  std::array<iovec, send_pieces_max> places{};
+  std::array<iovec, send_pieces_max> places;
   for (std::size_t i = 0; i < pieces.size(); ++i)
     places[i] = {const_cast<std::byte*>(pieces[i].data()), pieces[i].size()};
   msghdr message{};

@@ -56,7 +56,7 @@ void outlast_link_timeout(int descriptor, std::uint64_t election_ns, bool of_sha
 void cut(int descriptor) noexcept;
 
 /// One call to the kernel sends at most so many pieces.
-inline constexpr std::size_t send_pieces_max = 16;
+inline constexpr std::size_t send_pieces_max = 64;
 
 /// So many bytes as the socket takes or has without waiting. 0 also at its end, and after an error.
 [[nodiscard]] std::size_t send_now(int descriptor, std::span<const byte_view> pieces) noexcept;

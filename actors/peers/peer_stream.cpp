@@ -1,6 +1,7 @@
 #include "actors/peers/peer_stream.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <utility>
 
@@ -13,14 +14,13 @@ using runtime::tls_state;
 
 result<std::optional<peer_frame>> peer_stream::read(byte_view& bytes) {
   while (!bytes.empty() || more_inside_) {
-    const auto room = assembler_.room();
     std::size_t got = 0;
     if (tls_) {
+      const auto room = assembler_.room();
       got = tls_->read(bytes, room);
       more_inside_ = got == room.size();
     } else {
-      got = std::min(bytes.size(), room.size());
-      std::memcpy(room.data(), bytes.data(), got);
+      got = assembler_.copy(bytes);
       bytes = bytes.subspan(got);
     }
     if (got == 0)
@@ -35,7 +35,7 @@ result<std::optional<peer_frame>> peer_stream::read(byte_view& bytes) {
 }
 
 byte_span peer_stream::room() {
-  return tls_ || !assembler_.in_bulk() ? byte_span{} : assembler_.room();
+  return tls_ || assembler_.missing_bulk() < direct_bytes_min ? byte_span{} : assembler_.room();
 }
 
 std::span<const byte_view> peer_stream::plain(std::span<byte_view> into) const noexcept {
@@ -58,10 +58,10 @@ void peer_stream::write(std::vector<std::byte> frames, std::vector<shared_bulk> 
   const byte_view own{frames};
   std::size_t at = 0;
   for (auto& each : shared) {
-    LANCE_CHECK(at < each.at && each.at <= own.size() && !each.bytes->empty(), at, each.at);
-    waiting_.push_back({own.subspan(at, each.at - at)});
-    const byte_view bulk{*each.bytes};
-    waiting_.push_back({bulk, std::move(each.bytes)});
+    LANCE_CHECK(at <= each.at && each.at <= own.size() && !each.bytes.empty(), at, each.at);
+    if (at < each.at)
+      waiting_.push_back({own.subspan(at, each.at - at)});
+    waiting_.push_back({each.bytes, std::move(each.owner)});
     at = each.at;
   }
   if (at < own.size())
@@ -69,44 +69,56 @@ void peer_stream::write(std::vector<std::byte> frames, std::vector<shared_bulk> 
   waiting_.back().frames = std::move(frames);
 }
 
-void peer_stream::produce(std::vector<char>& into) {
-  constexpr std::size_t record = tls_session::record_plain_max + tls_session::record_overhead_max;
-  while (into.size() < output_bytes_max) {
-    byte_view rest;
-    if (!waiting_.empty())
-      rest = waiting_.front().rest;
-    const auto before = rest.size();
-    std::size_t made = 0;
-    if (tls_) {
-      if (rest.empty() && !tls_->has_output())
-        return;
-      const auto at = into.size();
-      into.resize(at + (rest.size() > tls_session::record_plain_max ? 4 * record : record));
-      made = tls_->write(rest, std::as_writable_bytes(std::span{into}.subspan(at)));
-      into.resize(at + made);
-    } else {
-      made = std::min(rest.size(), output_bytes_max - into.size());
-      const auto* from = reinterpret_cast<const char*>(rest.data());
-      into.insert(into.end(), from, from + made);
-      rest = rest.subspan(made);
-    }
-    if (made == 0)
-      return; // nothing waits; or no handshake yet, or it failed
-    take(before - rest.size(), made);
+void peer_stream::produce(std::vector<char>& into, std::size_t most) {
+  while (tls_ && into.size() < most && encrypt(into))
+    ;
+  while (!tls_ && into.size() < most && !waiting_.empty()) {
+    const auto some = as_text(waiting_.front().rest).substr(0, most - into.size());
+    into.insert(into.end(), some.begin(), some.end());
+    take(some.size(), some.size());
   }
+}
+
+bool peer_stream::encrypt(std::vector<char>& into) {
+  constexpr std::size_t records = 4;
+  if (waiting_.empty() && !tls_->has_output())
+    return false;
+  std::array<byte_view, 64> next;
+  std::size_t count = 0;
+  std::size_t offered = 0;
+  for (; count < std::min(next.size(), waiting_.size()) &&
+         offered < records * tls_session::record_plain_max;
+       ++count) {
+    next[count] = waiting_[count].rest;
+    offered += next[count].size();
+  }
+  std::span<const byte_view> following{next.data() + 1, count - std::min<std::size_t>(count, 1)};
+  const auto at = into.size();
+  into.resize(at + (offered > tls_session::record_plain_max ? records : 1) *
+                       (tls_session::record_plain_max + tls_session::record_overhead_max));
+  const auto made =
+      tls_->write(next.front(), following, std::as_writable_bytes(std::span{into}.subspan(at)));
+  into.resize(at + made);
+  offered -= next.front().size();
+  for (const auto each : following)
+    offered -= each.size();
+  take(offered, made);
+  return made > 0;
 }
 
 void peer_stream::take(std::size_t bytes, std::size_t made) {
   produced_ += made;
-  if (bytes == 0)
-    return; // of the handshake
-  auto& first = waiting_.front();
-  first.rest = first.rest.subspan(bytes);
-  if (!first.rest.empty())
-    return;
-  if (!first.frames.empty())
-    ends_.push_back(produced_);
-  waiting_.pop_front();
+  while (bytes > 0) {
+    auto& first = waiting_.front();
+    const auto some = std::min(bytes, first.rest.size());
+    first.rest = first.rest.subspan(some);
+    bytes -= some;
+    if (!first.rest.empty())
+      return;
+    if (!first.frames.empty())
+      ends_.push_back(produced_);
+    waiting_.pop_front();
+  }
 }
 
 std::size_t peer_stream::sent(std::size_t bytes) {

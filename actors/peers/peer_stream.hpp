@@ -22,6 +22,9 @@ class peer_stream {
   /// what is written next does not wait long behind them.
   static constexpr std::size_t output_bytes_max = 256 * KiB;
 
+  /// A shorter rest of a frame is not worth a read of its own.
+  static constexpr std::size_t direct_bytes_min = 16 * KiB;
+
   peer_stream() = default;
   explicit peer_stream(runtime::tls_session tls) : tls_(std::move(tls)) {}
 
@@ -42,8 +45,8 @@ class peer_stream {
   // -- out
   /// Frames leave in the order in which they were written. Not empty.
   void write(std::vector<std::byte> frames, std::vector<shared_bulk> shared = {});
-  /// Puts bytes for the socket behind `into`, up to output_bytes_max or a little more of them.
-  void produce(std::vector<char>& into);
+  /// Puts bytes for the socket behind `into`, until it has `most` or, with TLS, some records more.
+  void produce(std::vector<char>& into, std::size_t most = output_bytes_max);
   /// Without encryption: lists the next bytes for the socket in `into`, where they lie, and
   /// returns the used part of it. Else empty.
   [[nodiscard]] std::span<const byte_view> plain(std::span<byte_view> into) const noexcept;
@@ -61,11 +64,14 @@ class peer_stream {
 
  private:
   struct piece {
-    byte_view rest;          ///< not produced yet; never empty
-    shared_batches shared{}; ///< keeps `rest` alive if that is a shared bulk
+    byte_view rest;                       ///< not produced yet; never empty
+    std::shared_ptr<const void> shared{}; ///< keeps `rest` alive if that is a shared bulk
     /// The last piece of a write owns its frames, into which the earlier pieces point.
     std::vector<std::byte> frames{};
   };
+  /// Returns false if nothing waits, the handshake has not ended, or it has failed.
+  bool encrypt(std::vector<char>& into);
+  /// So many waiting bytes have become `made` bytes for the socket.
   void take(std::size_t bytes, std::size_t made);
 
   std::optional<runtime::tls_session> tls_;

@@ -86,7 +86,7 @@ bool fetcher::begin(const read_request& wanted, runtime::message_ref<read_reply>
   auto& answer = *reply;
   held_ = first_ = answer.buffers.size();
   held_bytes_ = held_ == 0 ? 0 : answer.sizes.back();
-  held_lent_ = answer.lent.end();
+  streamed_bytes_ = planned_runs_ = 0;
   first_byte_ = 0;
   const auto held = std::accumulate(answer.sizes.begin(), answer.sizes.end(), std::uint64_t{0});
   most_ = buffers * replies_.buffer_bytes() - reply_headroom;
@@ -170,7 +170,6 @@ void fetcher::begin_filling() {
   data_at_ = std::accumulate(sizes.begin(), sizes.begin() + static_cast<std::ptrdiff_t>(first_),
                              std::uint64_t{filled_});
   sums_known_.clear();
-  reply_->lent.cut(held_lent_);
   if (at_ == end_) // Only a blank plan reads nothing.
     return end_with_blank_batch(data + filled_);
   read_on();
@@ -422,6 +421,9 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
   auto end = begin;
   reply_->start_record = std::max(found->entry.first_record, visible_.first);
   const auto in_term = reply_->records.in_term = found->entry.in_term;
+  if (wanted.streamed_bytes > 0 && visible.value >= begin.value + storage::run_pool::disk_bytes_min)
+    if (const auto streams = plan_runs(*found); !streams || *streams)
+      return streams.map([](bool) { return plan{}; });
   auto in = piece != nullptr ? storage::remote::pinned_chunk::as_segment(piece) : nullptr;
   while (entries_.size() < batches_max) {
     const auto& entry = found->entry;
@@ -459,6 +461,32 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
   reply_->next = std::max(from, end);
   reply_->batch_count = static_cast<std::uint32_t>(entries_.size());
   return plan{begin, end, static_cast<std::uint32_t>(entries_.size() * wire::batch_entry_bytes)};
+}
+
+result<bool> fetcher::plan_runs(const storage::located_batch& first) {
+  if (runs_ == nullptr || piece != nullptr || log_->compacted() != nullptr)
+    return false;
+  auto permit = reply_->run_permit != nullptr ? reply_->run_permit : runs_->permit_response();
+  if (permit == nullptr)
+    return false;
+  auto& runs = reply_->runs;
+  const auto before = runs.size();
+  const auto planned =
+      runs_->plan(*log_, first,
+                  {.end = visible_.next,
+                   .payload_bytes = fetch().streamed_bytes,
+                   .whole_first = fetch().whole_first,
+                   .includes_aborted = request_->isolation == wire::isolation::uncommitted},
+                  fetch().runs_ahead, runs);
+  if (runs.size() == before)
+    return planned.map([] { return false; });
+  reply_->run_permit = std::move(permit);
+  planned_runs_ = static_cast<std::uint32_t>(runs.size() - before);
+  for (const auto& each : std::span{runs}.subspan(before))
+    streamed_bytes_ += each.payload_bytes;
+  reply_->next = byte_offset{first.entry.offset.value + streamed_bytes_};
+  reply_->batch_count = static_cast<std::uint32_t>(runs.back().end.value - first.number.value);
+  return true;
 }
 
 // A reply that begins in the remote part comes from one piece, which the fetcher pins until it
@@ -568,9 +596,8 @@ void fetcher::read_on() {
   storage::read_operation::start = at_;
   into = {buffer.data() + front, room};
   wanted_end = end_;
-  // Aborted batches are blanked in the reply's buffers. A reply with holes gets no LWP checksum.
-  lent = fetch().lends && aborted_.empty() ? &reply_->lent : nullptr;
-  sums_from_bytes = fetch().lends ? ~std::uint32_t{0} : sums_from;
+  // Only Kafka's responses are streamed, and they need no checksum.
+  sums_from_bytes = fetch().streamed_bytes > 0 ? ~std::uint32_t{0} : sums_from;
   reader_.start(*this, *log_);
 }
 
@@ -666,6 +693,8 @@ void fetcher::note_records() {
       entries_.empty()
           ? std::max(reply_->start_record, asked.value_or(told.begin))
           : record_number{entries_.back().first_record.value + entries_.back().record_count};
+  if (planned_runs_ > 0)
+    told.next = reply_->runs.back().end_record;
   told.end = std::max(visible_.records, told.next);
 }
 
@@ -680,7 +709,6 @@ void fetcher::end(bool done, errc refusal) {
   reply_->refusal = refusal;
   auto& sizes = reply_->sizes;
   if (!done) {
-    reply_->lent.cut(held_lent_);
     sizes.resize(held_);
     auto& buffers = reply_->buffers;
     buffers.erase(buffers.begin() + static_cast<std::ptrdiff_t>(held_), buffers.end());

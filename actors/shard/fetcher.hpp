@@ -10,6 +10,7 @@
 #include "actors/shard/blank_batches.hpp"
 #include "actors/shard/visible_part.hpp"
 #include "storage/log/reader.hpp"
+#include "storage/runs/run_pool.hpp"
 
 namespace lance::actors {
 
@@ -34,8 +35,9 @@ struct buffer_claim {
 
 class fetcher final : public storage::read_operation {
  public:
-  fetcher(fetch_owner& owner, storage::reader& reader, runtime::buffer_pool& replies)
-      : owner_(owner), reader_(reader), replies_(replies) {}
+  fetcher(fetch_owner& owner, storage::reader& reader, runtime::buffer_pool& replies,
+          storage::run_pool* runs = nullptr)
+      : owner_(owner), reader_(reader), replies_(replies), runs_(runs) {}
 
   /// Where a record lies that readers may ask for: up to the committed end, at either level.
   /// Errors: offset_out_of_range; those of storage::log::find_record().
@@ -71,6 +73,9 @@ class fetcher final : public storage::read_operation {
   [[nodiscard]] byte_offset begin_offset() const noexcept { return begin_; }
   [[nodiscard]] byte_offset end_offset() const noexcept { return at_; }
   [[nodiscard]] bool from_memory() const noexcept { return from_memory_; }
+  /// The fetcher has planned these last runs of the reply instead of reading batches.
+  [[nodiscard]] std::uint32_t planned_runs() const noexcept { return planned_runs_; }
+  [[nodiscard]] std::uint64_t streamed_bytes() const noexcept { return streamed_bytes_; }
   void release() noexcept {
     request_.reset();
     log_ = nullptr;
@@ -106,6 +111,8 @@ class fetcher final : public storage::read_operation {
   result<plan> plan_bytes();
   result<plan> plan_batches();
   result<plan> plan_segments(byte_offset from);
+  /// Returns false if the batches have to be read now.
+  result<bool> plan_runs(const storage::located_batch& first);
   result<> hold_piece(const storage::located_batch& first);
   /// `in` keeps the segment between the calls of one plan.
   [[nodiscard]] result<storage::located_batch> next_batch(batch_number previous,
@@ -149,6 +156,9 @@ class fetcher final : public storage::read_operation {
   fetch_owner& owner_;
   storage::reader& reader_;
   runtime::buffer_pool& replies_;
+  storage::run_pool* runs_;
+  std::uint32_t planned_runs_ = 0;
+  std::uint64_t streamed_bytes_ = 0;
   std::optional<read_request> request_; ///< while it reads
   runtime::message_ref<read_reply> reply_;
   storage::log* log_ = nullptr;
@@ -163,14 +173,13 @@ class fetcher final : public storage::read_operation {
   byte_offset at_;
   byte_offset end_;
   bool from_memory_ = true;
-  std::size_t held_ = 0;                 ///< buffers that earlier reads have filled
-  std::uint32_t held_bytes_ = 0;         ///< of the last of them
-  runtime::lent_memory::mark held_lent_; ///< Earlier reads have borrowed this much.
-  std::size_t first_ = 0;                ///< buffer in which this read begins
-  std::uint32_t first_byte_ = 0;         ///< and where in its data
-  std::size_t filling_ = 0;              ///< reply buffer being filled
-  std::uint32_t filled_ = 0;             ///< of it, from its data's beginning
-  std::uint64_t data_at_ = 0;            ///< where the reply's data begins with `begin_`
+  std::size_t held_ = 0;         ///< buffers that earlier reads have filled
+  std::uint32_t held_bytes_ = 0; ///< of the last of them
+  std::size_t first_ = 0;        ///< buffer in which this read begins
+  std::uint32_t first_byte_ = 0; ///< and where in its data
+  std::size_t filling_ = 0;      ///< reply buffer being filled
+  std::uint32_t filled_ = 0;     ///< of it, from its data's beginning
+  std::uint64_t data_at_ = 0;    ///< where the reply's data begins with `begin_`
   std::vector<storage::payload_sum> sums_known_;
 };
 

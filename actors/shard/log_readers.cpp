@@ -26,6 +26,7 @@ constexpr std::uint32_t turn_reads_max = 1024;
 /// So many bytes count as one more read, so that a turn copies about 4 MiB at most.
 constexpr std::uint64_t bytes_per_turn_read = 4 * KiB;
 
+constexpr std::uint32_t planned_batches_per_turn_read = 16;
 /// Clients leave so many reply buffers to the readers of `__meta` and `__groups`.
 constexpr std::uint32_t internal_reply_buffers = 2;
 
@@ -159,15 +160,22 @@ log_readers::log_readers(shard_context& shard)
              .most_bytes = shard.options.storage.read_depth * shard.memory.reads->buffer_bytes()}),
       ahead_(std::make_unique<ahead_reads>(static_cast<ahead_host&>(*this), *reader_)) {
   reader_->load_in_place();
+  if (shard.memory.runs != nullptr)
+    runs_ = std::make_unique<storage::run_pool>(*shard.memory.runs, *reader_, [this](log_id id) {
+      auto* const log = shard_.find(id);
+      return log != nullptr && log->is<shard_log::serving>() ? log->files : nullptr;
+    });
   for (std::uint32_t i = 0; i < 2 * shard.options.storage.read_depth; ++i)
     idle_fetchers_.push_back(
-        fetchers_.emplace_back(new fetcher(*this, *reader_, *shard.memory.replies)).get());
+        fetchers_.emplace_back(new fetcher(*this, *reader_, *shard.memory.replies, runs_.get()))
+            .get());
 }
 
 log_readers::~log_readers() = default;
 
 void log_readers::abandon_reads(bool others) {
-  if (others || idle_fetchers_.size() < fetchers_.size() || !ahead_->idle())
+  if (others || idle_fetchers_.size() < fetchers_.size() || !ahead_->idle() ||
+      (runs_ != nullptr && runs_->oldest_load()))
     (void)reader_.release(); // it insists that all reads end
 }
 
@@ -184,6 +192,33 @@ void log_readers::add(read_request request) {
                              : request.max_wait_ms > 0 ? request.max_wait_ms * ms_in_ns
                                                        : load_wait_ns);
   reads_.push(request);
+}
+
+void log_readers::read(run_request request) {
+  auto own_permit = runs_->permit_read_ahead();
+  run_response response{request.from, request.number, fail(errc::throttled), nullptr,
+                        own_permit != nullptr};
+  const auto to = shard_.routes.networks[request.from.network];
+  if (own_permit == nullptr && request.permit == nullptr)
+    return shard_.send(to, std::move(response));
+  const auto respond = [this, to, response, log = request.run.log,
+                        offset =
+                            request.run.first_record](result<storage::run_bytes> loaded) mutable {
+    response.slices = loaded.map([](const auto& bytes) { return bytes.slices; });
+    if (loaded)
+      response.owner = std::make_shared<storage::run_bytes>(*std::move(loaded));
+    else if (const auto line = failed_runs_.take(shard_.now_ns()))
+      runtime::log(
+          log_level::warning, "fetch_response_aborted",
+          {{"log", log.value},
+           {"offset", offset.value},
+           {"error", describe(loaded.error().code)},
+           {"meaning", "a consumer's connection is closed, and its next fetch finds the cause"},
+           {"suppressed", line->held_back}});
+    shard_.send(to, std::move(response));
+  };
+  runs_->read(request.run, request.leader_epoch,
+              std::move(own_permit != nullptr ? own_permit : request.permit), respond);
 }
 
 void log_readers::serve_waiting() {
@@ -454,10 +489,14 @@ void log_readers::fetched(fetcher& by) {
   if (reply.done && by.piece && by.begin_offset() < by.end_offset())
     load_ahead(by);
   if (reply.done && is_follower_read(*log, by.request()))
-    shard_.metrics.add(counter::follower_read_bytes, read_bytes);
+    shard_.metrics.add(counter::follower_read_bytes, read_bytes + by.streamed_bytes());
+  if (by.planned_runs() > 0) {
+    shard_.metrics.add(counter::streamed_read_bytes, by.streamed_bytes());
+    turn_reads_ += reply.batch_count / planned_batches_per_turn_read;
+  }
   turn_reads_ += static_cast<std::uint32_t>(read_bytes / bytes_per_turn_read);
   if (reply.done && !of_many) {
-    std::uint64_t bytes = 0;
+    auto bytes = by.streamed_bytes();
     for (const auto size : reply.sizes)
       bytes += size;
     shard_.metrics.add(counter::reads);
@@ -471,10 +510,10 @@ void log_readers::fetched(fetcher& by) {
       log->is<shard_log::serving>()) {
     const auto& from = by.request().from;
     const auto* const fetch = of_many ? watches_.find({from.network, from.ticket}) : nullptr;
-    if (fetch != nullptr && has_many_backlogs(*fetch))
-      read_ahead_in_next_logs(shard_, *ahead_, *fetch);
-    else
+    if (fetch == nullptr || !has_many_backlogs(*fetch))
       ahead_->follow(*by.log(), by.begin_offset(), by.end_offset(), by.from_memory());
+    else if (reply.runs.empty()) // Otherwise the next logs are likely to be streamed too.
+      read_ahead_in_next_logs(shard_, *ahead_, *fetch);
   }
   if (!reply.done && (reply.refusal == errc::not_here || reply.refusal == errc::loading)) {
     const bool lacks_chunk = reply.refusal == errc::not_here;
@@ -623,6 +662,8 @@ void log_readers::committed(std::uint64_t now_ns, std::uint64_t bytes, std::uint
 void log_readers::tick(std::uint64_t now_ns) {
   pace_.tick(now_ns);
   reader_->allow(pace_.disk_reads());
+  if (runs_ != nullptr)
+    runs_->tick(now_ns);
   show_disk_work();
   repeat_requests(now_ns);
 }
@@ -646,6 +687,8 @@ void log_readers::find_stalls(std::uint64_t now_ns, stall_list& to) const {
          each.request.log);
   for (const auto& each : awaiting_loads_)
     note(wire::stall_cause::disk_reads, now_ns - std::min(now_ns, each.since_ns), each.request.log);
+  if (const auto oldest = runs_ != nullptr ? runs_->oldest_load() : std::nullopt)
+    note(wire::stall_cause::disk_reads, now_ns - std::min(now_ns, oldest->second), oldest->first);
   const auto elapsed_ns = storage::elapsed_ns(shard_.clock);
   for (const auto& each : fetchers_)
     if (each->log() != nullptr)

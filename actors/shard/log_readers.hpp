@@ -14,6 +14,8 @@
 #include <span>
 #include <vector>
 
+#include "actors/messages/event_limit.hpp"
+#include "actors/messages/run_messages.hpp"
 #include "actors/messages/stall_report.hpp"
 #include "actors/shard/ahead_reads.hpp"
 #include "actors/shard/fetcher.hpp"
@@ -41,6 +43,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   // -- log_readers.cpp
   void add(read_request request);
   void end(const end_read& what);
+  void read(run_request request);
   /// Reads what can be read within this turn of the lane.
   void serve_waiting();
   void send_replies();
@@ -148,6 +151,8 @@ class log_readers final : private fetch_owner, private ahead_host {
 
   shard_context& shard_;
   std::unique_ptr<storage::reader> reader_;
+  std::unique_ptr<storage::run_pool> runs_; // null without buffers for runs
+  event_limit failed_runs_;
   std::uint64_t reads_shown_ = 0; // of the reader's counts, in the metrics already
   std::uint64_t reads_done_shown_ = 0;
   read_pace pace_;

@@ -185,7 +185,10 @@ void log_readers::read_on(log_watches::watch& fetch) {
         .whole_first = wanted.whole_first && now.bytes == 0,
         .formats = wanted.formats,
         .gaps = wanted.gaps,
-        .lends = wanted.lends,
+        .runs_ahead = runs_ahead_for(wanted.logs.size()),
+        .streamed_bytes = wanted.streams ? static_cast<std::uint32_t>(std::min<std::uint64_t>(
+                                               log.max_bytes, left + wanted.extra_bytes))
+                                         : 0,
         .reader = fetch.reader};
   reads_.push(request);
 }
@@ -269,16 +272,18 @@ void log_readers::part_fetched(fetcher& by) {
   part.damaged = answer.damaged;
   part.damaged_end = answer.damaged_end;
   if (answer.done && answer.batch_count > 0) {
+    part.runs = by.planned_runs();
+    part.first_run = static_cast<std::uint32_t>(answer.runs.size()) - part.runs;
     part.buffer = static_cast<std::uint32_t>(by.first_buffer());
     part.begin = by.first_byte();
     for (auto i = by.first_buffer(); i < answer.sizes.size(); ++i)
       part.bytes += answer.sizes[i];
-    part.bytes -= part.begin;
+    part.bytes = part.bytes - part.begin + by.streamed_bytes();
     shard_.metrics.add(counter::reads);
     shard_.metrics.add(counter::read_bytes, part.bytes);
   }
   auto& now = fetch->now;
-  now.bytes += part.bytes;
+  now.bytes += part.charge(now.wanted.extra_bytes);
   if (now.had_turn && by.request().turn_ns == 0)
     pace_.take_turn(shard_.now_ns(), part.bytes);
   now.reply = std::move(by.reply());

@@ -80,15 +80,11 @@ bool peer_lines::say(const cluster::message& what, std::span<const byte_view> be
   // A share may be smaller than the largest frame, so a frame of any size may exceed it.
   if (!lane.broker || (own ? queued >= own_unsent_max_ : queued + bytes > peer_unsent_max))
     return false;
-  if (auto shared = copies_.share(what, beside, bytes))
-    pair.out.add_shared(what, std::move(shared));
-  else
-    pair.out.add(what, beside);
+  pair.out.add(what, beside, &loans);
   return true;
 }
 
 void peer_lines::flush(const std::function<void(const caf::actor& broker, peer_write frames)>& to) {
-  copies_.clear();
   for (auto& [id, peer] : nodes_)
     for (auto& pair : peer.pairs)
       for (const auto which : {wire::peer_lane::control, wire::peer_lane::bulk}) {

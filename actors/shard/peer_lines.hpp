@@ -14,7 +14,7 @@
 #include <span>
 
 #include "actors/messages/cluster_messages.hpp"
-#include "actors/peers/append_copies.hpp"
+#include "actors/peers/append_loans.hpp"
 #include "actors/peers/peer_outbox.hpp"
 #include "cluster/raft/node_links.hpp"
 
@@ -45,7 +45,7 @@ class peer_lines {
   /// Returns the newest format level that a connected node reads, and 0 for any other node.
   [[nodiscard]] std::uint32_t formats_of(node_id node) const;
 
-  /// False: the message is dropped. Copies `beside`.
+  /// False: the message is dropped. Borrows or copies `beside`.
   bool say(const cluster::message& what, std::span<const byte_view> beside);
   /// Hands over the messages since the last call.
   void flush(const std::function<void(const caf::actor& broker, peer_write frames)>& to);
@@ -60,6 +60,8 @@ class peer_lines {
     links_.clear();
     main_links_.clear();
   }
+
+  append_loans loans;
 
  private:
   struct peer_lane_state {
@@ -91,7 +93,6 @@ class peer_lines {
   cluster::node_links links_;
   cluster::node_links main_links_; // The internal logs do not wait for the shard's own pair.
   std::map<node_id, peer_state> nodes_;
-  append_copies copies_;
 };
 
 } // namespace lance::actors

@@ -16,6 +16,7 @@
 #include "actors/shard/log_sizes.hpp"
 #include "actors/shard/log_tiering.hpp"
 #include "actors/shard/log_upkeep.hpp"
+#include "runtime/spare_vectors.hpp"
 
 namespace lance::actors {
 
@@ -105,6 +106,7 @@ caf::behavior shard_storage::start() {
       [this](const peer_wrote& what) { shard_.peers.wrote(what); },
       // -- readers
       [this](const read_request& request) { shard_.readers->add(request); },
+      [this](run_request& request) { shard_.readers->read(std::move(request)); },
       [this](const end_read& what) { shard_.readers->end(what); },
       [this](const watch_logs& what) { shard_.readers->watch(what); },
       [this](read_logs& wanted) { shard_.readers->read(wanted); },
@@ -331,6 +333,8 @@ void shard_storage::submit(storage::sealed_run& run, term in_term, std::span<pen
     shard_.readers->batches_wait(*log, sealed_ns);
   const bool was_changed = std::exchange(log->changed, true);
   const auto durable_next = log->files != nullptr ? log->files->durable_next() : batch_number{};
+  if (!shard_.peers.loans.has_pool() && !run.chunks.empty()) [[unlikely]]
+    shard_.peers.loans.use(*run.chunks.front().buffer.home(), shard_.options.storage);
   log->replica.submit(run);
   // A log without other replicas needs no timer for batches that wait for the write-ahead log, and
   // the end of that write settles it. Any other log is settled at once, because its state has left
@@ -586,6 +590,7 @@ void shard_storage::tick_shard(std::uint64_t now_ns) {
     make_room();
   if (became_idle) {
     (void)shard_.copies_arena.release();
+    runtime::release_spare_vectors();
     shard_.send(shard_.routes.ingestion, shard_idle{});
     shard_.send(shard_.routes.upkeep, shard_idle{});
   }

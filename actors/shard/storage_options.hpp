@@ -69,6 +69,7 @@ struct storage_memory {
   std::unique_ptr<runtime::buffer_pool> replies; ///< what fetches return
   std::unique_ptr<runtime::buffer_pool> reads;   ///< what comes from disk on its way there
   std::unique_ptr<runtime::buffer_pool> copies;  ///< what followers append
+  std::unique_ptr<runtime::buffer_pool> runs;    ///< Without these buffers no response is streamed.
   /// Commit groups copy the bytes that are not aligned in memory into these blocks.
   std::unique_ptr<runtime::buffer_pool> blocks;
   /// The write-ahead log lies in these buffers. The pointer is null if the shard has none.

@@ -8,6 +8,7 @@
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
+#include "runtime/spare_vectors.hpp"
 #include "storage/recovery/producer_recovery.hpp"
 
 namespace lance::cluster {
@@ -476,6 +477,7 @@ bool replica::take_message() {
   // The log has copied the batches of the previous append. Their memory is freed while the CPU's
   // caches have it, and no follower keeps its last append.
   if (incoming_.beside.capacity() > 0) {
+    runtime::return_spare_vector(std::move(incoming_.beside));
     incoming_ = {};
     batches_ = std::vector<batch_copy>{};
   }

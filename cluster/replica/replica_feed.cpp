@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/check.hpp"
+#include "runtime/spare_vectors.hpp"
 #include "wire/peer.hpp"
 
 namespace lance::cluster {
@@ -49,6 +50,10 @@ std::uint64_t append_room(storage::log& log, const append& what) {
 class replica_feed::reading final : public storage::read_operation {
  public:
   reading(replica_feed& owner, storage::log& from) : home(owner), log(from) {}
+
+  ~reading() override { runtime::return_spare_vector(std::move(room)); }
+  reading(const reading&) = delete;
+  reading& operator=(const reading&) = delete;
 
   void start() { home.reader_.start(*this, log); }
 
@@ -98,8 +103,8 @@ void replica_feed::durable(batch_number end) {
 bool replica_feed::gather(storage::log& log, node_id to, batch_number from, batch_number end,
                           std::vector<byte_view>& pieces) {
   pieces.clear();
-  if (taken_ && !taken_->late && taken_->got && taken_->to == to && *taken_->start_number == from &&
-      taken_->got->next_number == end) {
+  if (taken_ && !taken_->room.empty() && !taken_->late && taken_->got && taken_->to == to &&
+      *taken_->start_number == from && taken_->got->next_number == end) {
     pieces.push_back(byte_view{taken_->room}.first(taken_->got->bytes));
     return true;
   }
@@ -140,6 +145,7 @@ replica_feed::reading& replica_feed::begin(storage::log& log, batch_number from,
   one.shape = storage::read_shape::image;
   one.start_number = from;
   one.limit_number = end;
+  one.room = runtime::take_spare_vector(bytes);
   one.room.resize(bytes);
   one.into = one.room;
   return one;
@@ -157,7 +163,32 @@ bool replica_feed::read_late(storage::log& log, const message& what) {
   return true;
 }
 
+// Control batches are read, because replica::send_append() looks for memberships in a read.
+bool replica_feed::fetch_from_memory(storage::log& log, const fetch_request& what) {
+  storage::read_outcome found{{}, {}, what.from, 0, true};
+  const auto in = log.segment_of(what.from);
+  const auto end = std::min(what.limit, log.durable_next());
+  for (; in && found.next_number < end; ++found.next_number.value) {
+    const auto batch = log.find_number(found.next_number);
+    if (!batch || batch->entry.control || batch->number >= (*in)->facts().end_number() ||
+        log.in_memory((*in)->facts().id, batch->entry.position).empty())
+      return false;
+    const auto bytes = found.bytes + batch->entry.file_end() - batch->entry.position;
+    if (bytes > what.bytes_max && found.bytes > 0)
+      break;
+    found.bytes = static_cast<std::uint32_t>(bytes);
+  }
+  if (found.bytes < runtime::spare_vector_bytes_min)
+    return false;
+  auto& one = begin(log, what.from, what.limit, 0);
+  one.to = what.to;
+  one.finished(found);
+  return true;
+}
+
 void replica_feed::fetch(storage::log& log, const fetch_request& what, read_permit permit) {
+  if (fetch_from_memory(log, what))
+    return;
   auto& one = begin(log, what.from, what.limit, backlog_room(log, what));
   one.to = what.to;
   one.permit = std::move(permit);
@@ -177,7 +208,8 @@ bool replica_feed::take(outcome& into) {
   const auto from = *taken_->start_number;
   into.fetched = {taken_->to, from, from, 0, false};
   if (taken_->got) {
-    into.bytes = byte_view{taken_->room}.first(taken_->got->bytes);
+    if (!taken_->room.empty())
+      into.bytes = byte_view{taken_->room}.first(taken_->got->bytes);
     into.fetched.end = taken_->got->bytes == 0 ? from : taken_->got->next_number;
     into.fetched.bytes = taken_->got->bytes;
     if (taken_->late) // not all of it: a batch in between does not verify

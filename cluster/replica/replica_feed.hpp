@@ -74,6 +74,8 @@ class replica_feed {
 
  private:
   class reading;
+  /// Returns false unless the log's caches have all batches of the fetch, which then needs no read.
+  [[nodiscard]] bool fetch_from_memory(storage::log& log, const fetch_request& what);
   reading& begin(storage::log& log, batch_number from, batch_number end, std::uint64_t bytes);
 
   storage::reader& reader_;

@@ -42,6 +42,9 @@ struct options {
   /// Bytes zero-written ahead of the end while the log's device is idle: a flush into written
   /// blocks takes 220 us here, into merely allocated ones 370 (0 = none).
   std::uint64_t preallocate_bytes = 4 * MiB;
+  /// No zeros are written while a log's commit groups are longer than this on average. Their zeros
+  /// would take the disk about as long as they save.
+  std::uint64_t zeroed_group_bytes = 32 * KiB;
   /// Files of dropped segments kept to be a log's next ones, whose blocks are written from end to
   /// end. Two: retention drops about as many as are begun, now and then one more.
   std::uint32_t recycled_files = 2;

@@ -156,6 +156,8 @@ class index_view {
   [[nodiscard]] virtual error failure() const noexcept { return {errc::io_failed, EIO}; }
   /// Precedes a lookup, which then tries again to read such entries.
   virtual void retry() const noexcept {}
+  /// A scan of about this many entries follows, so a load brings them together. retry() ends that.
+  virtual void expect_scan(std::size_t /*entries*/) const noexcept {}
   /// The last entry of each group of this size is cheap to get, so searches look there first.
   [[nodiscard]] virtual std::size_t stride() const noexcept { return 1; }
 

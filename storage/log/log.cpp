@@ -359,6 +359,9 @@ record_number log::readable_from(record_number record) const noexcept {
 byte_view log::in_memory(segment_id segment, std::uint64_t position) noexcept {
   return core_->writer.in_memory(segment, position);
 }
+std::uint64_t log::written_end(const segment& in) const noexcept {
+  return core_->writer.written_end(in);
+}
 image_line& log::images() noexcept {
   return core_->writer.images();
 }

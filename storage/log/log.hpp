@@ -362,6 +362,8 @@ class log {
   /// Bytes of the segment's file from `position` on that are in memory: not written yet, or in a
   /// cache. Empty when not. Holds until the next call that is not const.
   [[nodiscard]] byte_view in_memory(segment_id segment, std::uint64_t position) noexcept;
+  /// Returns where the batches end that the segment's file has. Later ones are only in memory.
+  [[nodiscard]] std::uint64_t written_end(const segment& in) const noexcept;
   /// Takes what was read and verified.
   [[nodiscard]] image_line& images() noexcept;
   /// A backlog bypasses the cache, and no zeros are preallocated for its batches.

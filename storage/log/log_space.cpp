@@ -89,6 +89,8 @@ std::uint64_t log_space::ahead() const noexcept {
 // Zeros are worth their writes where many groups follow: not for a record now and then. A backlog
 // does not count: no producer waits for its flushes, but those of other logs wait behind its zeros.
 std::uint64_t log_space::zeros_ahead() const noexcept {
+  if (group_bytes_ > shared_.environment.chosen.zeroed_group_bytes)
+    return 0;
   const auto most = shared_.environment.chosen.preallocate_bytes;
   const auto expected = std::min(accepted_, since_backlog_);
   return expected < most / 64 ? 0 : std::min(most, align_up(expected, block_bytes));

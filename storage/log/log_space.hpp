@@ -83,6 +83,10 @@ class log_space {
   /// Gives that back; then `then`. Nothing is accepted and not written yet, and no allocation is
   /// under way. The promise stays.
   void give_back(std::uint64_t end, std::function<void()> then);
+  /// Counts a commit group towards the average length of the last eight or so.
+  void note_group(std::uint64_t bytes) noexcept {
+    group_bytes_ = group_bytes_ - group_bytes_ / 8 + bytes / 8;
+  }
   /// Bytes worth zeroing ahead of a log that got as much as this one.
   [[nodiscard]] std::uint64_t zeros_ahead() const noexcept;
 
@@ -126,6 +130,7 @@ class log_space {
   std::uint64_t window_bytes_ = 0;
   std::uint64_t window_ns_ = 0;
   std::uint64_t since_backlog_ = 0; // The log got these bytes after the last batch of a backlog.
+  std::uint64_t group_bytes_ = 0;
   bool in_backlog_ = false;
   bool awake_ = false;
   bool short_ = false;

@@ -233,6 +233,7 @@ void log_writer::start_group(const commit_group& group, std::uint64_t now_ns) {
   busy_ = true;
   if (group.batches > 0) {
     linger_.group_left(now_ns, group.batches == queue_.size());
+    space_.note_group(group.end - group.begin);
     auto* const load = environment_.load;
     if (load != nullptr)
       load->add(policy_.log, group.end - group.begin, now_ns);

@@ -104,6 +104,9 @@ class log_writer final : private writer_host, private deferral_host {
   [[nodiscard]] spare_shelf& shelf() noexcept { return space_.shelf(); }
   [[nodiscard]] const log_policy& policy() const noexcept { return policy_; }
   [[nodiscard]] byte_view in_memory(segment_id segment, std::uint64_t position) noexcept;
+  [[nodiscard]] std::uint64_t written_end(const segment& in) const noexcept {
+    return active_.is(in.facts().id) ? active_.written_end() : in.facts().file_bytes;
+  }
   [[nodiscard]] image_line& images() noexcept { return line_.images(); }
   void set_backlog(bool in_backlog) noexcept {
     line_.set_bypassed(in_backlog);

@@ -31,8 +31,6 @@ constexpr std::uint64_t largest_kept_part = 16;
 // A load into the cache ends with the last batch that fits into so many bytes. Consumers ask
 // for 1 MiB of a partition, and one load also has room for the headers of these batches.
 constexpr std::uint64_t load_bytes_max = 1 * MiB + 128 * KiB;
-// A shorter payload costs less to copy than to send from a place of its own.
-constexpr std::uint32_t lent_payload_bytes_min = 2 * KiB;
 
 damaged_batch damaged_batch_of(batch_number number, const index_entry& entry) noexcept {
   return {number, entry.offset, entry.original_end()};
@@ -40,7 +38,7 @@ damaged_batch damaged_batch_of(batch_number number, const index_entry& entry) no
 
 } // namespace
 
-// Goes batch by batch: each is copied or lent from memory when all of it is there. Otherwise it is
+// Goes batch by batch: each is copied from memory when all of it is there. Otherwise it is
 // loaded into the cache, with the next ones. A batch that is still not in memory then is streamed
 // through the buffer, and only that path decides that a batch is damaged. Nothing of a batch counts
 // before all that is wanted of it is copied and verified.
@@ -68,7 +66,6 @@ struct read_operation::progress final : read_request {
   bool copy_from_memory();
   [[nodiscard]] byte_view in_memory(std::uint64_t place) noexcept;
   bool gather(std::uint64_t place, byte_span to);
-  bool lend(std::uint64_t place, byte_span to);
   bool begin_load();
   step load_more();
   step after_load();
@@ -400,12 +397,8 @@ bool read_operation::progress::copy_from_memory() {
     if ((!gather(entry.position, bytes) || !judge_header(bytes)) && index_from_disk)
       return false;
   }
-  if (operation->shape != read_shape::ahead) {
-    const auto to = operation->into.subspan(copied, want.size());
-    const bool lends = operation->lent != nullptr && entry.record_batch &&
-                       entry.payload_length >= lent_payload_bytes_min;
-    return lends ? lend(want.begin, to) : gather(want.begin, to);
-  }
+  if (operation->shape != read_shape::ahead)
+    return gather(want.begin, operation->into.subspan(copied, want.size()));
   for (std::uint64_t place = entry.position; place < entry.file_end();) {
     const auto bytes = in_memory(place);
     if (bytes.empty())
@@ -433,30 +426,6 @@ bool read_operation::progress::gather(std::uint64_t place, byte_span to) {
     std::memcpy(to.data(), bytes.data(), some);
     place += some;
     to = to.subspan(some);
-  }
-  return true;
-}
-
-// Works like gather(), but copies only the batch's head, and the bytes that the cache cannot lend.
-bool read_operation::progress::lend(std::uint64_t place, byte_span to) {
-  auto& loans = *operation->lent;
-  const auto before = loans.end();
-  const auto head_end = entry.payload_position() + runtime::lent_memory::head_bytes;
-  while (!to.empty()) {
-    auto bytes = in_memory(place);
-    if (bytes.empty()) {
-      loans.cut(before);
-      return false;
-    }
-    const bool in_head = place < head_end;
-    bytes =
-        bytes.first(std::min({bytes.size(), to.size(), in_head ? head_end - place : to.size()}));
-    if (!in_head && from->images().pin(in->facts().id, place, bytes, loans.pins))
-      loans.stretches.push_back({to.data(), bytes});
-    else
-      std::memcpy(to.data(), bytes.data(), bytes.size());
-    place += bytes.size();
-    to = to.subspan(bytes.size());
   }
   return true;
 }
@@ -806,6 +775,10 @@ void read_operation::progress::conclude_batch() {
 read_operation::read_operation() : progress_(std::make_unique<progress>()) {}
 read_operation::~read_operation() = default;
 
+void read_operation::resume() {
+  progress_->run();
+}
+
 reader::reader(runtime::buffer_pool& pool, const options& chosen)
     : pool_(pool), most_(chosen.read_depth), depth_(chosen.read_depth) {
   LANCE_CHECK(pool.buffer_bytes() >= 2 * block_bytes, pool.buffer_bytes());
@@ -854,13 +827,13 @@ void reader::start(read_operation& operation, log& from) {
   progress.run();
 }
 
-void reader::line::push(read_operation& operation) noexcept {
+void reader::line::push(queued_read& operation) noexcept {
   operation.next_waiting_ = nullptr;
   (last != nullptr ? last->next_waiting_ : first) = &operation;
   last = &operation;
 }
 
-read_operation& reader::line::pop() noexcept {
+queued_read& reader::line::pop() noexcept {
   auto& next = *std::exchange(first, first->next_waiting_);
   if (first == nullptr)
     last = nullptr;
@@ -887,7 +860,7 @@ void reader::finish(read_operation& operation, const result<read_outcome>& outco
 
 void reader::loads_ended() {
   for (auto waiting = std::exchange(loading_, {}); !waiting.empty();) {
-    auto& next = waiting.pop();
+    auto& next = static_cast<read_operation&>(waiting.pop());
     if (std::exchange(next.progress_->starts_again, false))
       start(next, *next.progress_->from);
     else
@@ -900,13 +873,29 @@ void reader::allow(std::uint32_t operations) {
   start_waiting();
 }
 
+std::uint32_t reader::begin_disk_read(queued_read& read, std::uint32_t wanted) noexcept {
+  const auto granted = std::min(wanted, depth_ - std::min(depth_, under_way_));
+  under_way_ += granted;
+  if (granted == 0)
+    waiting_.push(read);
+  else
+    ++disk_reads_;
+  return granted;
+}
+
+void reader::end_disk_read(std::uint32_t operations, std::uint64_t bytes) noexcept {
+  under_way_ -= operations;
+  disk_bytes_ += bytes;
+  ++disk_reads_done_;
+}
+
 void reader::start_waiting() {
   while (!served_.empty())
-    served_.pop().progress_->run();
+    served_.pop().resume();
   while (!begun_.empty() && depth_ > 0)
-    begun_.pop().progress_->run();
+    begun_.pop().resume();
   while (!waiting_.empty() && under_way_ < depth_)
-    waiting_.pop().progress_->run();
+    waiting_.pop().resume();
 }
 
 } // namespace lance::storage

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "runtime/buffer_pool.hpp"
-#include "runtime/lent_memory.hpp"
 #include "storage/log/log.hpp"
 #include "wire/checksum.hpp"
 
@@ -53,9 +52,20 @@ struct payload_sum {
                      (batch.number.value - in.facts().id.first.value) * batch_header_bytes};
 }
 
+/// A read that can wait in the queues of a reader.
+class queued_read {
+ protected:
+  ~queued_read() = default;
+
+ private:
+  friend class reader;
+  virtual void resume() = 0;
+  queued_read* next_waiting_ = nullptr;
+};
+
 /// One read. The owner fills in the request, keeps operation, `into` and the log alive until
 /// finished(), and may start it again from within.
-class read_operation {
+class read_operation : public queued_read {
  public:
   read_shape shape = read_shape::bytes;
   byte_offset start;
@@ -77,9 +87,6 @@ class read_operation {
   byte_span into;
   /// The owner will go on reading up to this offset, so a read of the disk may fetch that much.
   byte_offset wanted_end;
-  /// If this list is set, long batches in the image cache are lent instead of copied: `into` gets
-  /// the head of such a batch, and holes for the rest. Only for the shape `bytes`.
-  runtime::lent_memory* lent = nullptr;
   /// Filled with the batches touched, in order; its memory is kept. Entries are whole batches, of
   /// which the first and last may be returned in part only (shape bytes).
   std::vector<located_batch> batches;
@@ -105,8 +112,8 @@ class read_operation {
  private:
   friend class reader;
   struct progress;
+  void resume() final;
   std::unique_ptr<progress> progress_;
-  read_operation* next_waiting_ = nullptr;
 };
 
 class reader {
@@ -139,6 +146,13 @@ class reader {
   /// From now on so many operations use the disk at one time, at most as many as the options say.
   /// Those under way go on, but with 0 only as far as they have asked the disk already.
   void allow(std::uint32_t operations);
+  /// Lets another kind of read share that limit. Returns for how many operations its next read of
+  /// the disk may count, at most `wanted`. After 0 the read is resumed when its turn has come.
+  [[nodiscard]] std::uint32_t begin_disk_read(queued_read& read, std::uint32_t wanted) noexcept;
+  void end_disk_read(std::uint32_t operations, std::uint64_t bytes) noexcept;
+  /// Follows end_disk_read(), once that read has taken the operations with which it continues.
+  void start_waiting();
+
   [[nodiscard]] std::uint32_t under_way() const noexcept { return under_way_; }
   [[nodiscard]] std::uint64_t disk_bytes() const noexcept { return disk_bytes_; }
   /// Reads of the disk, since the reader was made.
@@ -151,14 +165,13 @@ class reader {
   friend class read_operation;
   /// Operations that wait, in the order they came.
   struct line {
-    void push(read_operation& operation) noexcept;
-    read_operation& pop() noexcept;
+    void push(queued_read& operation) noexcept;
+    queued_read& pop() noexcept;
     [[nodiscard]] bool empty() const noexcept { return first == nullptr; }
-    read_operation* first = nullptr;
-    read_operation* last = nullptr;
+    queued_read* first = nullptr;
+    queued_read* last = nullptr;
   };
   void finish(read_operation& operation, const result<read_outcome>& outcome);
-  void start_waiting();
 
   runtime::buffer_pool& pool_;
   const std::uint32_t most_;

@@ -11,8 +11,12 @@ namespace lance::storage {
 
 class cache_memory {
  public:
-  /// `share`: from 0, for no caches, to 1.
-  cache_memory(double share, std::uint32_t shards) noexcept : share_(share), shards_(shards) {}
+  /// `share`: from 0, for no caches, to 1. A negative one stands for a half, without replays.
+  cache_memory(double share, std::uint32_t shards) noexcept
+      : share_(share < 0 ? 0.5 : share), shards_(shards), keeps_replays_(share >= 0) {}
+
+  /// Returns whether the caches also grow for data that is read from disk a second time.
+  [[nodiscard]] bool keeps_replays() const noexcept { return keeps_replays_; }
 
   /// So much is free now. From time to time.
   void set_free(std::uint64_t bytes) noexcept {
@@ -34,6 +38,7 @@ class cache_memory {
  private:
   const double share_;
   const std::uint32_t shards_;
+  const bool keeps_replays_;
   std::atomic<std::uint64_t> bound_{0};
   std::atomic<std::uint64_t> held_{0};
 };

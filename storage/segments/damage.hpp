@@ -38,6 +38,9 @@ class damage_list {
   /// A segment, by its first batch, of which something did not hold.
   void doubt(batch_number segment) { doubted_.insert(segment.value); }
   [[nodiscard]] const damaged_batch* find(batch_number number) const noexcept;
+  [[nodiscard]] bool has_any(batch_number first, batch_number end) const noexcept {
+    return known_.lower_bound(first.value) != known_.lower_bound(end.value);
+  }
   /// A look through its segment has found it, too.
   [[nodiscard]] bool confirmed(batch_number number) const noexcept;
   /// A read of it did verify.

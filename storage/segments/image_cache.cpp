@@ -109,6 +109,7 @@ bool image_cache::trim() {
 void image_cache::share(cache_memory& with, std::uint64_t now_ns) {
   if (std::exchange(found_reader_, false) || reader_ns_ == 0)
     reader_ns_ = now_ns;
+  keeps_replays_ = with.keeps_replays();
   set_bound(now_ns - reader_ns_ < unused_cache_ns ? with.bound() : 0);
   trim();
   const auto before = std::exchange(shown_bytes_, held_bytes());
@@ -283,6 +284,13 @@ void image_line::put(segment_id segment, std::uint64_t position, byte_view bytes
   }
 }
 
+void image_line::put_streamed(segment_id segment, std::uint64_t position, byte_view bytes) {
+  if (home_ != nullptr && !home_->keeps_replays_)
+    home_->read_bytes_ += bytes.size();
+  else
+    put(segment, position, bytes, image_source::disk);
+}
+
 void image_line::attach(image_cache::block& one, segment_id segment, std::uint64_t index,
                         image_source from) {
   auto& blocks = segments_[segment.first];
@@ -337,7 +345,7 @@ void image_line::adopt(const spare_block& spare, segment_id segment, std::uint64
 }
 
 bool image_line::read_again(segment_id segment, std::uint64_t position) {
-  if (position % image_cache::block_bytes != 0)
+  if (!home_->keeps_replays_ || position % image_cache::block_bytes != 0)
     return false;
   const auto index = position / image_cache::block_bytes;
   auto& known = read_[segment.first];

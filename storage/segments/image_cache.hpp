@@ -8,9 +8,9 @@
 // needed, up to a bound that the owner may change at any time; what lies above the bound is given
 // back to the system. Where the system is slow to give memory, as a virtual machine is that has to
 // get it from its host, the cache grows slowly rather than take the CPU from producers. It grows
-// beyond its first 64 MiB only for what is written, and for what is read from disk a second time:
-// most consumers read a log once, and memory for that would cost them more time than the disk.
-// Full, it drops what is oldest. Data that was read from disk only once takes no more than a
+// beyond its first 64 MiB only for what is written, and on request for what is read from disk
+// again: most consumers read a log once, and memory for that would cost them more time than the
+// disk. Full, it drops what is oldest. Data that was read from disk only once takes no more than a
 // quarter then, so that a reader of old data leaves the recent data where it is.
 //
 // The disk may read straight into a block, and replies may send from it. A pin keeps such a block
@@ -32,7 +32,7 @@
 
 #include "runtime/bytes.hpp"
 #include "runtime/huge_extent.hpp"
-#include "runtime/lent_memory.hpp"
+#include "runtime/memory_pin.hpp"
 #include "runtime/types.hpp"
 #include "storage/disk/cold_job.hpp"
 #include "storage/format/segment_facts.hpp"
@@ -138,6 +138,7 @@ class image_cache {
   static constexpr std::uint64_t read_bytes_to_keep = 16 * MiB;
 
   std::uint64_t read_bytes_ = 0; ///< from disk, for consumers
+  bool keeps_replays_ = true;    ///< See cache_memory::keeps_replays().
   bool found_reader_ = false;    ///< since share()
   std::uint64_t reader_ns_ = 0;  ///< when the last one was noticed
   // Since memory was taken last:
@@ -168,6 +169,9 @@ class image_line {
   }
   /// Bytes of the segment's file from `position` on. They are intact.
   void put(segment_id segment, std::uint64_t position, byte_view bytes, image_source from);
+  /// Works like put() for bytes that were streamed from disk, but only counts them unless the cache
+  /// keeps replays.
+  void put_streamed(segment_id segment, std::uint64_t position, byte_view bytes);
   /// What is known from `position` on, up to the end of its block at most; empty when nothing is.
   /// The view holds until the next put() of any line, or trim().
   [[nodiscard]] byte_view find(segment_id segment, std::uint64_t position) noexcept;

@@ -4,6 +4,7 @@
 // One thread. Without background_loads, entry() blocks.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 
 #include "storage/disk/background_loads.hpp"
@@ -18,7 +19,13 @@ class loaded_index : public index_view {
   [[nodiscard]] error failure() const noexcept override {
     return failure_.value_or(index_view::failure());
   }
-  void retry() const noexcept override { failure_.reset(); }
+  void retry() const noexcept override {
+    failure_.reset();
+    scan_pages_ = 0;
+  }
+  void expect_scan(std::size_t entries) const noexcept override {
+    scan_pages_ = std::min(entries / page_entries + 2, background_loads::load_pages_max);
+  }
 
   /// From now on `loads` brings the pages, and caches them under `source`.
   void use(background_loads& loads, std::uint64_t source) noexcept {
@@ -47,7 +54,7 @@ class loaded_index : public index_view {
     while (count < background_loads::load_pages_max && count <= page &&
            !loads_->find({source_, page - count}).empty())
       count *= 2;
-    return count;
+    return std::max(count, scan_pages_);
   }
 
   background_loads* loads_ = nullptr;
@@ -55,6 +62,7 @@ class loaded_index : public index_view {
   mutable std::optional<error> failure_;
 
  private:
+  mutable std::size_t scan_pages_ = 0;
   mutable const std::byte* recent_ = nullptr;
   mutable std::uint64_t recent_page_ = 0;
   mutable std::uint64_t recent_version_ = 0;

@@ -89,10 +89,11 @@ class segment {
   std::unique_ptr<active_index> become_closed(std::unique_ptr<mapping> index,
                                               background_loads* loads);
 
-  batch_marks verified;  ///< the reader's: large batches whose payload has been verified
-  seen_segment seen;     ///< retention's
-  time_summary times;    ///< for lookups by the times of records
-  bool replaced = false; ///< The compacted file has left its log, and only readers hold it.
+  batch_marks verified;    ///< the reader's: large batches whose payload has been verified
+  seen_segment seen;       ///< retention's
+  time_summary times;      ///< for lookups by the times of records
+  bool replaced = false;   ///< The compacted file has left its log, and only readers hold it.
+  bool run_failed = false; ///< No more runs are planned here, and storage::reader finds the cause.
 
   /// A growing segment has outcomes from its first transactional batch on. A closed one has them
   /// from when a reader needs them until it is released.

@@ -27,6 +27,16 @@ struct marker_fields {
 /// Appends the batch, with base offset 0, to `to`.
 void append_marker_batch(std::vector<std::byte>& to, const marker_fields& marker);
 
+/// Returns whether write_padded_abort() takes a batch of this size. No batch with one record has
+/// the three sizes at which the record's length gains a byte.
+[[nodiscard]] constexpr bool fits_padded_abort(std::size_t bytes) noexcept {
+  return bytes >= marker_batch_bytes && bytes != 126 && bytes != 8'255 && bytes != 1'048'640;
+}
+
+/// Replaces a batch with an abort marker of the same size, at its last offset. Consumers read only
+/// the key of a marker, so its value fills the space.
+void write_padded_abort(byte_span batch);
+
 /// Returns whether a marker commits, or nothing if the batch is no marker.
 [[nodiscard]] std::optional<bool> marker_commits(byte_view batch) noexcept;
 

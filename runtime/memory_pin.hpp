@@ -8,9 +8,6 @@
 #include <cstdint>
 #include <memory>
 #include <utility>
-#include <vector>
-
-#include "runtime/bytes.hpp"
 
 namespace lance::runtime {
 
@@ -46,32 +43,6 @@ class memory_pin {
 
  private:
   std::shared_ptr<pin_count> count_;
-};
-
-/// Lists the holes in the buffers of a reply, and the lent bytes that stand for them.
-struct lent_memory {
-  /// The head of each batch is always copied, because the sender changes it.
-  static constexpr std::size_t head_bytes = 64;
-
-  struct stretch {
-    const std::byte* hole = nullptr; ///< A copy of the bytes would begin here.
-    byte_view bytes;
-  };
-  struct mark {
-    std::size_t stretches = 0;
-    std::size_t pins = 0;
-  };
-
-  [[nodiscard]] mark end() const noexcept { return {stretches.size(), pins.size()}; }
-  /// Returns all that was lent since end() gave this mark.
-  void cut(mark at) noexcept {
-    stretches.resize(at.stretches);
-    while (pins.size() > at.pins)
-      pins.pop_back();
-  }
-
-  std::vector<stretch> stretches; ///< The stretches have the order of the reply.
-  std::vector<memory_pin> pins;
 };
 
 } // namespace lance::runtime
