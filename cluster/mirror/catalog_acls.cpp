@@ -97,10 +97,22 @@ void sort_topics(grant_state& to, const mirrors& table, const std::string& link,
       to.forked.push_back(name);
     else if (!row->deleted && row->link == link)
       following.insert(name);
+  // The end is stored with the next row, unless the operator has asked for that topic.
+  to.has_ended =
+      following.empty() ? !access_follows(table, link) : !access_would_follow(table, link);
+  for (const auto& [name, row] : table.topics()) {
+    const auto* other = row->link == link ? nullptr : table.find_link(row->link);
+    if (other == nullptr || !other->acls || row->deleted || row->is_forked())
+      continue;
+    if (other->source_cluster == upcoming.cluster)
+      following.insert(name);
+    else
+      to.foreign.push_back(name);
+  }
   to.following.assign(following.begin(), following.end());
   for (const auto& name : existing)
     if (!following.contains(name) && !std::ranges::binary_search(to.forked, name) &&
-        !wire::is_broker_topic(name))
+        !std::ranges::binary_search(to.foreign, name) && !wire::is_broker_topic(name))
       to.others.push_back(name);
 }
 
@@ -138,9 +150,6 @@ call_result<compared_grants> compare_grants(const std::string& link,
       if (auto one = marked_grant(mark))
         state.marked.insert(*std::move(one));
   sort_topics(state, after->table, link, upcoming, *local);
-  // The end is stored with the next row, unless the operator has asked for that topic.
-  state.has_ended = state.following.empty() ? !access_follows(after->table, link)
-                                            : !access_would_follow(after->table, link);
   return found;
 }
 

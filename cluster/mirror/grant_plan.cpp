@@ -116,6 +116,25 @@ class grant_planner {
            !state_.present.contains(one);
   }
 
+  void want_on(const grant& one, std::span<const std::string> topics) {
+    for (const auto topic : topics_under(one, topics))
+      for (auto& entry : narrowed_to(one, topic))
+        wanted_.insert(std::move(entry));
+  }
+
+  // The grant would open a topic of another source, so literal ACLs replace it.
+  void confine(const grant& one) {
+    want_on(one, state_.following);
+    if (state_.present.contains(one) && state_.marked.contains(one))
+      want_on(one, frozen_);
+    if (has_pattern(one) && !state_.present.contains(one))
+      plan_.notes.push_back(
+          {"acls",
+           {.detail = "a prefixed or * right of " + wire::mirror_text(grantee_of(one), 255) +
+                      " is copied only for this link's topics, because it also matches a topic of "
+                      "another source"}});
+  }
+
   void follow(const grant& one) {
     if (was_revoked_here(one)) {
       if (!state_.has_ended)
@@ -135,13 +154,13 @@ class grant_planner {
            true});
       return;
     }
+    if (!is_denial(one) && !state_.has_ended && !topics_under(one, state_.foreign).empty())
+      return confine(one);
     if (state_.present.contains(one) || admits_application || !is_frozen(one)) {
       wanted_.insert(one);
       return;
     }
-    for (const auto topic : topics_under(one, state_.following))
-      for (auto& entry : narrowed_to(one, topic))
-        wanted_.insert(std::move(entry));
+    want_on(one, state_.following);
     if (is_denial(one))
       note("the source has a DENY that does not hold for what has moved here. To repeat it", one,
            true);

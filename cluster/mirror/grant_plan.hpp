@@ -11,13 +11,15 @@
 
 namespace lance::cluster::mirror {
 
-/// All lists of topics ascend.
+/// All lists of topics ascend. Links to one cluster that copy rights share their following topics,
+/// so that their plans agree.
 struct grant_state {
   std::set<grant> at_source{}; ///< Only those that a link copies.
   std::set<grant> present{};
   std::set<grant> marked{};
   std::vector<std::string> following{}; ///< It includes topics that are about to be created.
   std::vector<std::string> forked{};    ///< Of any link, also of a deleted one.
+  std::vector<std::string> foreign{};   ///< Another link copies their rights from another cluster.
   std::vector<std::string> others{};    ///< The remaining topics of this cluster.
   bool has_ended = false;               ///< See access_follows().
   bool compares_rules = false;          ///< The source has shown its rules as rules.

@@ -5,7 +5,7 @@
 import concurrent.futures
 import shlex
 
-from tests.kafka.mirror_sites import HANG_SECONDS, LOADING, PATIENCE, ROOT, fence
+from tests.kafka.mirror_sites import HANG_SECONDS, LOADING, PATIENCE, ROOT, Site, fence
 from tests.kafka.raw_line import DENY, GROUP, PREFIXED, TOPIC, acl
 from tests.system.lib import harness
 from tests.system.lib.mirror_pair import Pair, numbered
@@ -180,6 +180,37 @@ class Rights(Waves):
         self.site.lnc(*revocation)
         self.assertNotIn(revocation, self.commands())
         self.assertFalse(self.may(self.site, "shop", "produce", self.name))
+
+    def follow_with_two_links(self, second_source):
+        """Returns a prefixed ACL of the first source, which matches the topics of both links."""
+        self.fill()
+        second_source.create(second := self.name + "-b")
+        self.source.grant(by_prefix := acl("guest", "Write", TOPIC, self.name, PREFIXED))
+        for name, source in ((self.name, self.source), (second, second_source)):
+            self.site.follow(name, source, name, "--acls")
+            self.site.wait_copied(name)
+        self.addCleanup(self.site.lnc, "mirror", "set", second, "--no-acls")
+        return by_prefix
+
+    def writable_after_both_copies(self):
+        names = (self.name, self.name + "-b")
+        for name in 2 * names:
+            self.site.wait_copied(name)
+        return [self.may(self.site, "guest", "produce", topic) for topic in names]
+
+    def test_a_revocation_reaches_the_topics_of_a_second_link(self):
+        by_prefix = self.follow_with_two_links(self.source)
+        self.operate("cutover", "--force")
+        self.assertEqual(self.writable_after_both_copies(), [True, True])
+        self.source.revoke(by_prefix)
+        self.assertEqual(self.writable_after_both_copies(), [True, False])
+
+    def test_a_prefix_opens_no_topic_of_another_source(self):
+        other = Site(secure=True)
+        self.addCleanup(other.kill)
+        other.start()
+        self.follow_with_two_links(other)
+        self.assertEqual(self.writable_after_both_copies(), [True, False])
 
     def test_a_deny_arrives_before_its_topic(self):
         self.fill()
