@@ -92,7 +92,8 @@ result<> group_table::change(const offsets_copied& entry) {
 
 result<> group_table::change(const offsets_merged& entry) {
   const auto* before = find(entry.group);
-  const bool keeps_commits = origin_of(entry.group).own && !entry.takes_back;
+  const bool keeps_commits = origin_of(entry.group).own && !entry.takes_back &&
+                             !runtime::planted(runtime::plant::mirror_copy_after_own);
   // A member has joined, or the group was released, since the entry was planned.
   if ((entry.takes_back && before != nullptr && !before->is_idle()) ||
       (keeps_commits && !entry.origin.own))

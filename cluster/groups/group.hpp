@@ -521,7 +521,7 @@ struct offsets_copied {
 };
 
 /// The result of merge_offsets(). An offset that is not `copied` only updates `source_record`. The
-/// entry is never rejected, but spares what clients have committed since it was planned.
+/// entry is never rejected. It spares the commits of a group that stays own.
 struct offsets_merged {
   std::string group;
   group_origin origin;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "runtime/check.hpp"
+#include "runtime/plant.hpp"
 
 namespace lance::cluster {
 
@@ -148,7 +149,7 @@ class offset_merger {
     if (!follows(*partition.row))
       return !origin_.own && !local->has_source && local->record <= partition.copy.record;
     if (origin_.own && !entry.takes_back)
-      return false;
+      return runtime::planted(runtime::plant::mirror_copy_after_own);
     // Without an earlier offset of the source, no later change would show an advance.
     if (!local->has_source && (!origin_.own || (!entry.origin.own && partition.source_is_ahead())))
       return true;
