@@ -41,7 +41,8 @@ wire::warning warning_of_front(const std::string& topic, bool is_compacted,
                                       : " are only in the bucket, and cannot be compacted. No "
                                         "later record is compacted before they are deleted.");
   made.remedy = "The wait ends when retention or you delete these records. They may be the newest "
-                "values of their keys: to keep them, copy the topic into a new one instead.";
+                "values of their keys: to keep them, copy the topic into a new one instead. A "
+                "mirrored topic accepts the commands only after its cut-over.";
   if (!is_compacted) // As in Kafka, DeleteRecords is refused for cleanup.policy=compact.
     made.commands.push_back(
         {"Allow deletions until you are done; the topic's retention then applies too",
