@@ -5,8 +5,8 @@
 
 namespace lance::actors::mirror {
 
-// A partition has several ranges only if others write between this node's batches. Beyond the bound
-// the last range grows over their records, and the earlier gaps still show them.
+// A partition has several ranges only if other writes lie between this node's batches. At the limit
+// the last range grows to include such writes, but the earlier gaps still reveal them.
 void forwarding_log::add(topic_outcomes& to, const wire::forwarded_range& range) {
   constexpr std::size_t ranges_max = 16;
   auto& ranges = to.ranges[range.partition];

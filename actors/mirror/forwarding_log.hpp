@@ -1,5 +1,5 @@
-// Collects the outcomes of forwarded batches for the next report. The class is plain, and its owner
-// guards it. Times are steady.
+// Collects the outcomes of forwarded batches for the next report. The class is not thread-safe, so
+// its owner locks it. Times are steady.
 #pragma once
 
 #include <map>
@@ -13,7 +13,7 @@ namespace lance::actors::mirror {
 class forwarding_log {
  public:
   void stored(const std::string& topic, const wire::forwarded_range& range);
-  /// The batch has failed for a cause that its producer does not see.
+  /// Records a failure whose cause the batch's producer does not see.
   void failed(const std::string& topic, wire::mirror_error why, std::uint64_t now_ns);
   /// Returns the ranges since the last call, and the errors that last longer than an election.
   [[nodiscard]] std::vector<wire::mirror_forwarding> take(std::uint64_t now_ns);

@@ -18,20 +18,20 @@ struct source_means {
   /// stops the thread.
   client::dialer dial{};
   std::string credentials_dir{};
-  std::chrono::milliseconds timeout{10'000}; ///< The limit holds for each request.
+  std::chrono::milliseconds timeout{10'000}; ///< Timeout of each request.
   bool has_targets = false; ///< The operator has listed addresses in `mirror.targets`.
 };
 
-/// Does not block. The source connects when it is asked, and reads the credentials each time.
+/// Does not block. The source connects on demand, and reads the credentials for each connection.
 [[nodiscard]] std::unique_ptr<cluster::mirror::source_cluster>
 make_kafka_source(const wire::mirror_link& link, const source_means& means);
 
-/// Answers mirror_question::survey, and changes nothing. `own` is connected to this node. Blocks.
+/// Handles mirror_question::survey, the dry run of a link. `own` is connected to this node. Blocks.
 [[nodiscard]] cluster::mirror::call_result<wire::mirror_survey>
 survey_source(const wire::mirror_link& link, const source_means& means,
               cluster::mirror::target_cluster& target, client::admin& own);
 
-/// Answers mirror_question::forward_plan. Blocks.
+/// Handles mirror_question::forward_plan: checks that the link may write to the topics. Blocks.
 [[nodiscard]] cluster::mirror::call_result<wire::mirror_survey>
 survey_forwarding(const wire::ask_mirror_request& asked, const source_means& means,
                   cluster::mirror::target_cluster& target);

@@ -10,7 +10,7 @@ namespace lance::actors::mirror {
 cluster::mirror::call_result<std::unique_ptr<client::admin>>
 connect_to_lance(const wire::mirror_link& link, const source_means& means) {
   using wire::mirror_cause;
-  // A source that answers Kafka's protocol and then not LWP is no LANCE, rather than unreachable.
+  // Kafka's protocol is tried first, to distinguish an unreachable source from one without LWP.
   if (const auto reached = from_kafka::session{link, means}.brokers(); !reached)
     return tl::unexpected{reached.error()};
   const auto login = from_kafka::credentials_of(link.credentials, means);

@@ -1,5 +1,4 @@
-// A source that is a LANCE also answers LWP, which shows what Kafka's protocol cannot. The calls
-// block.
+// A LANCE source also serves LWP, which exposes state that Kafka's protocol does not. Calls block.
 #pragma once
 
 #include <memory>
@@ -9,8 +8,8 @@
 
 namespace lance::actors::mirror {
 
-/// Logs in with the link's credentials. Errors: refused_by_source, if the addresses answer only
-/// Kafka's protocol.
+/// Authenticates with the link's credentials. Errors: refused_by_source, if the addresses serve
+/// only Kafka's protocol.
 [[nodiscard]] cluster::mirror::call_result<std::unique_ptr<client::admin>>
 connect_to_lance(const wire::mirror_link& link, const source_means& means);
 

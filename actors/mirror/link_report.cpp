@@ -22,7 +22,7 @@ wire::mirror_link_facts link_facts_of(const link_results& results) {
   auto facts = results.groups;
   if (results.catalog.error.is_set())
     facts.error = results.catalog.error;
-  if (facts.error.is_set()) // A source that fails the link fails its groups too.
+  if (facts.error.is_set()) // Notes about groups would only repeat the link's error.
     std::erase_if(facts.notes, [&](const wire::mirror_note& each) {
       return each.subject == "groups" && each.error.cause == facts.error.cause;
     });
@@ -79,8 +79,9 @@ class link_reporter {
   }
 
  private:
-  // Returns false if forwarded batches keep the report of a revision back. The actor has told the
-  // forwarder of these tables before it has published them.
+  // Returns false if a topic is omitted because its forwarded batches are still in flight. The
+  // actor applies new tables to the forwarder before it publishes them, so no further batch is
+  // accepted.
   bool add_topics(const link_results& results, wire::mirror_report& to, mirror_figures& counted) {
     std::map<std::string_view, std::vector<wire::mirror_progress>> progress;
     for (const auto& each : results.logs)

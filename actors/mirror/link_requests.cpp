@@ -27,7 +27,7 @@ find_topic(cluster::mirror::source_cluster& source, const std::string& name) {
   for (const auto& topic : catalog->topics) {
     if (topic.name != name)
       continue;
-    // Kafka answers `not_authorized` for an absent topic too, so that response proves nothing.
+    // Kafka returns TOPIC_AUTHORIZATION_FAILED for an absent topic too, so that proves nothing.
     if (topic.error.cause == wire::mirror_cause::not_authorized)
       return tl::unexpected{topic.error};
     survey.topics.push_back({name, static_cast<std::uint32_t>(topic.partitions.size())});
@@ -35,8 +35,8 @@ find_topic(cluster::mirror::source_cluster& source, const std::string& name) {
   return survey;
 }
 
-// Returns true if the client should repeat its request. A partition may be changing its leader
-// while the source still answers, and that must not end a long output of `missing`.
+// Returns true if the client should retry. A leader election at a source that is otherwise
+// reachable must not end a long output of `missing`.
 bool may_succeed_soon(const wire::ask_mirror_request& asked, wire::mirror_cause cause,
                       cluster::mirror::source_cluster& source) {
   using wire::mirror_cause;

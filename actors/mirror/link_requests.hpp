@@ -1,4 +1,4 @@
-// This class answers AskMirror (67). Each request that needs the source gets a thread and
+// This class handles AskMirror (67). Each request that needs the source gets a thread and
 // connections of its own. Only the mirror actor calls the functions, and only the destructor
 // blocks.
 #pragma once
@@ -16,11 +16,11 @@ namespace lance::actors::mirror {
 
 class link_requests {
  public:
-  /// Any thread may call `reply`. The means outlive the object.
+  /// Any thread may call `reply`. `means` outlives the object.
   link_requests(const link_means& means, std::function<void(control_reply)> reply);
 
-  /// `asked.link` is the whole link. The request is answered once, or refused if the queue is
-  /// full.
+  /// Queues a request, or rejects it if the queue is full. Each request gets one response.
+  /// `asked.link` must have all fields of the link, not only its name.
   void ask(const reply_address& from, wire::ask_mirror_request asked);
   void refuse(const reply_address& to, errc code, const std::string& sentence) const;
   void answer(const reply_address& to, byte_view payload) const;
@@ -45,7 +45,7 @@ class link_requests {
 
   const link_means& means_;
   const std::function<void(control_reply)> reply_;
-  queue of_clients_; ///< Any client causes `has_topic`, which must not keep operators waiting.
+  queue of_clients_; ///< `has_topic` requests of any client, which must not delay operators.
   queue of_operators_;
 };
 

@@ -95,8 +95,8 @@ void link_runner::refresh() noexcept {
 void link_runner::stop() {
   if (std::exchange(is_stopped_, true))
     return;
-  // The reporter stops first, because it would take the batches that a stopped forwarder gives up
-  // for batches that have ended at the source.
+  // The reporter stops first. A stopped forwarder abandons its batches in flight, and the reporter
+  // would then report them as completed at the source.
   stop_threads();
   if (forwarding_ != nullptr)
     forwarding_->stop();

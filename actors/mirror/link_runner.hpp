@@ -11,7 +11,7 @@ namespace lance::actors::mirror {
 
 class link_runner {
  public:
-  /// Starts no thread. The means and the metrics outlive the runner.
+  /// Starts no thread. `means` and `metrics` outlive the runner.
   link_runner(wire::mirror_link link, const link_means& means, std::shared_ptr<mirror_board> board,
               mirror_metrics& metrics);
   ~link_runner();
@@ -21,9 +21,9 @@ class link_runner {
   /// Starts the threads that are missing, and stops those of the leader if the node no longer leads
   /// `__meta`. Throws std::system_error if a thread cannot be started.
   void run(bool leads_meta);
-  /// Lets the forwarder take the batches of the topics that are `forwarding`, and of no others.
+  /// Lets the forwarder accept batches only for the topics whose row forwards().
   void set_forwarded(const cluster::mirror::mirror_tables& tables, bool tables_current);
-  /// Makes the threads look at the tables now.
+  /// Wakes the threads, so that they read the tables now.
   void nudge() noexcept;
   void refresh() noexcept;
   void stop();

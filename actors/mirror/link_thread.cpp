@@ -14,7 +14,7 @@ namespace {
 /// The limit is longer than the five seconds for which a log holds a request.
 constexpr std::chrono::milliseconds link_timeout{15'000};
 
-// A client::wakeup ends the process if it gets no descriptor, so the check comes before it.
+// client::wakeup ends the process if it gets no file descriptor, so this check runs first.
 const link_means& link_checked(const link_means& means) {
   constexpr std::size_t descriptors = 16;
   if (!descriptors_left(descriptors))

@@ -17,7 +17,8 @@
 
 namespace lance::actors::mirror {
 
-/// All threads of a node share these means, which outlive them.
+/// The configuration and dependencies that all link threads of a node share. They outlive the
+/// threads.
 struct link_means {
   node_id node{};
   client::dialer inner{}; ///< The dialer connects to this node.
@@ -38,13 +39,13 @@ class link_thread {
 
   /// Throws std::system_error if the system has no thread left.
   void start(std::function<void(link_thread&)> work);
-  /// Ends the thread's connections and waits. Does not block.
+  /// Interrupts the thread's connections and any wait that it is in. Does not block.
   void stop() noexcept;
-  /// Ends the present or the next rest. Does not block.
+  /// Wakes the thread from its current or next wait. Does not block.
   void nudge() noexcept;
   [[nodiscard]] bool is_stopped() const noexcept { return stopped_.load(); }
   [[nodiscard]] bool has_ended() const noexcept { return ended_.load(); }
-  /// Connections that are made with these means end when the thread is stopped.
+  /// Returns the options for connections to the source that close when the thread is stopped.
   [[nodiscard]] const source_means& means() const noexcept { return means_; }
 
   // Only the thread itself calls the following functions.

@@ -1,5 +1,5 @@
-// The mirror actor shows the threads of all links what it has heard from the metadata actor. Any
-// thread may call the functions.
+// The mirror actor publishes here, for the threads of all links, the state that it has received
+// from the metadata actor. Any thread may call the functions.
 #pragma once
 
 #include <memory>

@@ -63,7 +63,7 @@ class link_users {
 
   void step(link_thread& thread, const wire::mirror_link& link) {
     auto& target = thread.target();
-    // The last fork ends the following, so a cut-over needs users that are current.
+    // Users stop following the source at the last fork, so each step copies them during a cut-over.
     const auto tables = target.tables();
     const bool cuts_over = std::ranges::any_of(tables->table.topics(), [&](const auto& each) {
       return each.second->link == link.name && each.second->step == wire::mirror_step::quieting;
@@ -96,7 +96,7 @@ class link_users {
 } // namespace
 
 void fetch_for_link(link_thread& thread, link_shared& link) {
-  // An idle copy is up to twice the wait old, and ListOffsets waits as long.
+  // `max_wait_ms` of Fetch. An idle copy is up to twice as old, and ListOffsets waits that long.
   constexpr std::uint32_t source_wait_ms = 250;
   constexpr std::uint64_t publish_ns = 20 * ms_in_ns;
   auto& target = thread.target();

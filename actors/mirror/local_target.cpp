@@ -60,7 +60,7 @@ cluster::mirror::target_batch target_batch_of(const wire::fetched_batch& stored)
   return batch;
 }
 
-// The head gets memory of its own, so that the heads of thousands of large batches stay small.
+// Copies the first batch's header into a new buffer, so that thousands of large batches are freed.
 void keep_only_head(std::vector<cluster::mirror::target_batch>& batches) {
   if (batches.empty())
     return;
@@ -70,12 +70,12 @@ void keep_only_head(std::vector<cluster::mirror::target_batch>& batches) {
   bytes = std::vector<std::byte>(head.begin(), head.end());
 }
 
-// Sends one FetchPartitions for the places that `wanted` selects, and stores the heads that come.
-// A place stays without a batch if its log refuses, or if the reply has no room for the batch.
+// Sends one FetchPartitions for the positions that `wanted` selects, and stores the batch headers.
+// A position gets none if its log returns an error, or if its batch does not fit into the response.
 void fetch_heads(client::admin& node, std::span<const cluster::mirror::target_place> places,
                  std::span<const std::size_t> wanted,
                  cluster::mirror::call_results<std::vector<cluster::mirror::target_batch>>& heads) {
-  // A forked log has further batches behind its place, of which this bound lets few come along.
+  // A forked log has further batches beyond the position. This limit keeps most of them out.
   constexpr std::uint32_t partition_bytes = 128 * KiB;
   wire::fetch_partitions_request request;
   request.max_bytes = 4 * MiB;
@@ -150,8 +150,7 @@ client::outcome<byte_view> local_target::call(wire::command code, byte_view payl
 void local_target::call_all(wire::command code, std::size_t count,
                             const std::function<std::vector<std::byte>(std::size_t)>& payload_of,
                             const reply_taker& take) {
-  // This number of small requests fits into the socket's buffer, so a post never waits for a
-  // receive.
+  // This many small requests fit into the socket buffer, so post() cannot deadlock with receive().
   constexpr std::size_t in_flight_max = 128;
   auto ready = count == 0 ? client::outcome<>{} : connect();
   std::size_t posted = 0;
@@ -250,7 +249,7 @@ local_target::ask_logs(std::span<const wire::mirror_log_request> requests) {
 
 std::vector<result<cluster::mirror::target_extent>>
 local_target::extents(std::span<const log_id> logs) {
-  // The stable ends are read first, so that none lies above its log's end.
+  // The last stable offsets are read first, so that none lies beyond its log's end.
   const auto stable = admin_.extents(logs);
   const auto whole = stable ? admin_.uncommitted_extents(logs) : stable;
   const auto number = [](const wire::offset_lookup_reply& place) {
@@ -328,9 +327,9 @@ local_target::read(log_id log, std::int64_t offset, std::uint32_t bytes, bool st
   return batches;
 }
 
-// A cut-over reads the last batch of each log while producers wait, so one request asks for many
-// logs. A reply always has room for one batch, and a round that brings no more than that is poor.
-// After a few poor rounds each remaining log gets read(), which also retries and names a failure.
+// A cut-over reads the last batch of each log while producers wait, so one request covers many
+// logs. A response always has room for one batch. After a few rounds that return no more than one,
+// each remaining log gets its own read(), which also retries and reports the error.
 cluster::mirror::call_results<std::vector<cluster::mirror::target_batch>>
 local_target::read_heads(std::span<const cluster::mirror::target_place> places) {
   constexpr int poor_rounds_max = 3;
@@ -362,7 +361,7 @@ local_target::read_heads(std::span<const cluster::mirror::target_place> places) 
   return heads;
 }
 
-// Returns the record at which a consumer of LWP goes on that has committed only bytes.
+// Returns the record at which an LWP consumer resumes that has committed only a byte offset.
 cluster::mirror::call_result<std::int64_t> local_target::record_at(log_id log, byte_offset offset) {
   auto batches = fetch(log, offset, 1, false);
   if (!batches && batches.error().code != errc::offset_out_of_range)
@@ -389,7 +388,7 @@ local_target::change_groups(const std::string& link,
   const auto logs = static_cast<std::uint32_t>(view_.duties()->group_logs.size());
   if (logs == 0 && changes.empty())
     return all;
-  // Without logs, the coordinator refuses the changes and has the logs created.
+  // If `__groups` has no logs yet, the coordinator rejects the changes and triggers their creation.
   for (const auto& request : split_group_changes(link, changes, std::max(logs, 1U))) {
     const auto answer = decoded_reply<wire::mirror_groups_state>(
         call(wire::command::mirror_groups, wire::encode_mirror_call(request)));
@@ -430,7 +429,7 @@ local_target::offsets_of_groups(std::span<const std::string> groups,
       [&](std::size_t at) { return wire::encode_group_name(groups[at]); },
       [&](std::size_t at, const client::outcome<byte_view>& answer) {
         if (!answer) {
-          if (answer.error().code != errc::unknown_member) // The group was not just deleted.
+          if (answer.error().code != errc::unknown_member) // That code means a deleted group.
             failed = answer.error();
         } else if (auto group = wire::decode_group_description(*answer)) {
           for (auto& each : group->partitions)
@@ -462,7 +461,7 @@ local_target::import_transactions(std::span<const wire::imported_transaction> tr
   std::vector<wire::imported_transaction> usable;
   for (auto each : transactions) {
     each.id = kafka::stored_transactional_id(each.id);
-    if (wire::valid_group_name(each.id)) // No producer can use another id in this cluster.
+    if (wire::valid_group_name(each.id)) // No producer can use an invalid id here.
       usable.push_back(std::move(each));
   }
   cluster::mirror::call_result<> done;
@@ -515,7 +514,7 @@ local_target::change_grants(std::span<const cluster::mirror::grant> added,
   for (const auto& each : removed)
     (grantees.contains(grantee_of(each)) || grantee_of(each) == "User:*" ? replaced : revoked)
         .push_back(each);
-  plan_revocations(revoked); // A full table must not delay these.
+  plan_revocations(revoked); // First, because a full ACL table must not delay revocations.
   plan_acls(added, true, wire::acl_permission::deny);
   plan_acls(added, true, wire::acl_permission::allow);
   for (auto& rule : rules_in(added))

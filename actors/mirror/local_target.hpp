@@ -1,5 +1,5 @@
-// The real target of a link's tasks uses connections to the node itself, which reach every leader
-// as a client's do. A refusal or a time-out has the cause `local_failure`.
+// The real target of a link's tasks. It connects to the local node, which routes requests to each
+// leader as it does for a client. A rejection or a timeout has the cause `local_failure`.
 //
 // One thread owns the target, and the view outlives it.
 #pragma once
@@ -73,8 +73,8 @@ class local_target final : public cluster::mirror::target_cluster {
 
  private:
   using reply_taker = std::function<void(std::size_t, const client::outcome<byte_view>&)>;
-  /// Sends the requests without waiting for each other, and repeats none. `take` gets each response
-  /// or failure once, in the order of the requests.
+  /// Pipelines the requests, and retries none. `take` gets each response or failure once, in the
+  /// order of the requests.
   void call_all(wire::command code, std::size_t count,
                 const std::function<std::vector<std::byte>(std::size_t)>& payload_of,
                 const reply_taker& take);

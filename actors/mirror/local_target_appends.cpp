@@ -42,7 +42,7 @@ void local_target_appends::append(log_id log,
   }
 }
 
-// The node stops reading a connection whose replies are not taken, so a blocked send receives.
+// The node stops reading a connection with unread responses, so a blocked send has to read them.
 void local_target_appends::send(line& to, byte_view more) {
   byte_view first{to.unsent};
   while (!first.empty() || !more.empty()) {

@@ -20,7 +20,7 @@ class local_target_appends {
   explicit local_target_appends(const client::connection_options& options)
       : connector_(options), patience_(options.request_timeout) {}
 
-  /// Small frames wait in a buffer until appended() is called. Blocks while the node reads nothing.
+  /// Buffers small frames until appended() is called. Blocks while the node applies backpressure.
   void append(log_id log, std::span<const cluster::mirror::mirror_frame> frames);
   [[nodiscard]] std::vector<cluster::mirror::target_appended> appended(std::uint64_t wait_ns);
 

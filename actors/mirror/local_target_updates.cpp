@@ -17,7 +17,7 @@ class mirror_packer {
 
   template <class Element>
   void add(std::vector<Element> Request::*list, const Element& element) {
-    // The other half is left for one element that is large, and for the members of `blank_`.
+    // The other half is reserved for one large element, and for the fields of `blank_`.
     constexpr std::size_t bytes_max = wire::mirror_call_bytes_max / 2;
     constexpr std::size_t elements_max = 4096;
     const auto bytes = wire::encode_mirror_call(element).size();
@@ -61,7 +61,8 @@ std::vector<wire::mirror_update> split_update(const wire::mirror_update& whole) 
 std::vector<wire::mirror_report> split_report(const wire::mirror_report& whole) {
   using wire::mirror_report;
   mirror_packer<mirror_report> packer{{.link = whole.link, .node = whole.node}};
-  // The leader takes the facts and the source's ends as signs that these lists are current.
+  // The additions go first: the leader assumes that they are current once it has `facts` and the
+  // source's high watermarks.
   packer.add_all(&mirror_report::additions, whole);
   packer.add_all(&mirror_report::facts, whole);
   packer.add_all(&mirror_report::refused_names, whole);

@@ -9,9 +9,9 @@
 
 namespace lance::actors::mirror {
 
-/// The parts keep the order in which the leader writes the members. There is at least one part.
+/// The parts keep the order in which the leader applies the fields. There is at least one part.
 [[nodiscard]] std::vector<wire::mirror_update> split_update(const wire::mirror_update& whole);
-/// The first part has the facts and the refused names. There is at least one part.
+/// The additions come first, and the topics last. There is at least one part.
 [[nodiscard]] std::vector<wire::mirror_report> split_report(const wire::mirror_report& whole);
 /// Returns at least one request for each of the `logs` logs of `__groups`.
 [[nodiscard]] std::vector<wire::mirror_groups_request>

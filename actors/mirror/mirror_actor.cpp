@@ -13,7 +13,7 @@
 
 namespace lance::actors::mirror {
 
-/// A thread has ended, or the pause after a failed start has.
+/// Signals that a thread has ended, or that a failed start can be retried.
 struct mirror_threads_changed {};
 
 } // namespace lance::actors::mirror
@@ -93,7 +93,7 @@ void mirror_actor::run_links() {
       runner.stop();
     else if (is_stopping_)
       runner.drain();
-    // A reporter that sees the new tables relies on a forwarder that has obeyed them.
+    // The forwarder must apply the new tables before the reporter sees them.
     runner.set_forwarded(tables, duties->tables_current);
     if (!runner.is_stopped() || !runner.has_ended()) {
       ++each;

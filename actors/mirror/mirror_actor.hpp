@@ -22,7 +22,7 @@ struct mirror_options {
   source_means source{};
   std::uint32_t fetch_bytes = 8 * MiB;
   std::vector<caf::actor> networks{}; ///< These actors serve the threads' connections to the node.
-  std::vector<caf::actor> answered{}; ///< The index is reply_address::network.
+  std::vector<caf::actor> answered{}; ///< Recipients of responses, by reply_address::network.
 };
 
 class mirror_actor final : public caf::event_based_actor {
@@ -46,7 +46,7 @@ class mirror_actor final : public caf::event_based_actor {
   std::shared_ptr<const mirror_view> seen_;
   std::optional<link_requests> requests_;
   std::map<std::string, std::unique_ptr<link_runner>> runners_;
-  std::uint64_t retry_ns_ = 0; ///< A thread could not be started, so none is before this time.
+  std::uint64_t retry_ns_ = 0; ///< Earliest retry after a thread has failed to start.
   bool is_stopping_ = false;
   caf::actor stopping_for_;
 };

@@ -13,7 +13,7 @@
 namespace lance::actors::mirror {
 
 struct mirror_figures {
-  /// The oldest partition that this node fetches was complete at this steady time.
+  /// Steady time up to which all partitions that this node fetches are complete.
   std::optional<std::uint64_t> oldest_ns{};
   std::uint64_t lag_records = 0;
   std::uint64_t copied_bytes = 0;
@@ -21,14 +21,14 @@ struct mirror_figures {
   std::uint64_t retries = 0;
   std::uint64_t gap_records = 0;
   std::uint64_t jumped_records = 0;
-  bool leads_meta = false; ///< Only the leader of `__meta` shows the remaining members.
+  bool leads_meta = false; ///< Only the leader of `__meta` exports the remaining fields.
   std::array<std::uint64_t, 6> topics{}; ///< The index is a wire::mirror_state.
   std::uint64_t beyond_fork_records = 0;
 };
 
 class mirror_metrics {
  public:
-  /// Calls `edit` under a lock, and creates the link's figures if it has none.
+  /// Calls `edit` under a lock, and creates the link's metrics if it has none.
   void change(const std::string& link, const std::function<void(mirror_figures&)>& edit);
   void remove(const std::string& link);
   /// Returns the text for `/metrics`.

@@ -21,7 +21,7 @@ using cluster::mirror::resumed_record;
 /// A link stores anchors once a minute. After an idle time it may do so in several steps in a row.
 constexpr std::uint64_t anchor_interval_ns = 60 * s_in_ns;
 constexpr std::uint64_t anchor_burst_ns = 5 * anchor_interval_ns;
-/// A step looks up topics for this time at most, because the catalog waits for it.
+/// Time limit of the topic lookups in one step, which delay catalog_task on the same thread.
 constexpr std::uint64_t anchor_lookups_ns = 2 * s_in_ns;
 constexpr std::size_t anchors_per_partition_max = 16;
 /// The partitions of a very large link get fewer anchors, but at least two.
@@ -205,7 +205,7 @@ struct offset_translator {
     return cluster::mirror::record_in_stored(*batch, offset - batch->entry.offset.value);
   }
 
-  // Returns the sizes of the batches in a range, or of its front if the scan reaches a limit.
+  // Returns the sizes of the batches in a range, or in a prefix of it if the scan reaches a limit.
   [[nodiscard]] cluster::mirror::call_result<std::vector<cluster::mirror::source_sizes>>
   scan(std::int64_t from, std::int64_t to) const {
     const auto until_ns = target.steady_ns() + translation_scan_ns;

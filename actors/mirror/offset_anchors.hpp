@@ -27,7 +27,7 @@ class anchor_task {
   std::string next_topic_;             ///< First topic for which the previous step had no time.
 };
 
-/// Answers mirror_question::translate. Asks the source, and uses the anchors if that fails.
+/// Handles mirror_question::translate. Asks the source, and uses the anchors if that fails.
 [[nodiscard]] cluster::mirror::call_result<wire::translated_offset>
 translate_offset(const wire::ask_mirror_request& asked, const source_means& means,
                  local_target& target);

@@ -9,7 +9,7 @@ namespace {
 
 /// Kafka's controller writes at most 10,000 records for a request.
 constexpr std::size_t acls_in_request_max = 1000;
-/// A response names a resource once for all its ACLs, so its size does not bound their copies.
+/// Limit of decoded ACLs. A response names a resource only once, but each decoded ACL copies it.
 constexpr std::size_t source_acl_bytes_max = 64 * MiB;
 
 template <class E>
@@ -59,8 +59,8 @@ call_result<std::vector<wire::acl>> read_acls(session& source, const wire::acl_f
   return found;
 }
 
-// A broker lists the settings of its authorizer only if its file has them, and hides their values.
-// If it lists `super.users`, it would therefore list the other setting too.
+// A broker lists an authorizer setting only if its properties file has it, and hides the value. If
+// it lists `super.users` but not `allow.everyone.if.no.acl.found`, it thus denies by default.
 cluster::mirror::default_access read_default_access(session& source) {
   using cluster::mirror::default_access;
   constexpr std::int8_t broker_as_resource = 4;

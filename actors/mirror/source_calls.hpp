@@ -1,5 +1,5 @@
-// These calls of a Kafka source block. cluster::source_cluster says what each one returns. The
-// thread that owns the session calls them.
+// The blocking calls of a Kafka source. cluster::mirror::source_cluster documents their results.
+// The thread that owns the session calls them.
 #pragma once
 
 #include <span>
@@ -55,7 +55,7 @@ class coordinators {
   void forget_failed(std::span<const std::string> names, const call_results<T>& results);
 
   session& source_;
-  std::map<std::string, std::int32_t, std::less<>> known_; ///< A failure removes a group's entry.
+  std::map<std::string, std::int32_t, std::less<>> known_; ///< Coordinators; evicted on failure.
 };
 
 } // namespace lance::actors::mirror::from_kafka

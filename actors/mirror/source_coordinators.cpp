@@ -18,7 +18,7 @@ constexpr std::size_t known_coordinators_max = 200'000;
 /// wire::mirror_offset holds names and metadata of these sizes.
 constexpr std::size_t source_group_bytes_max = 255;
 constexpr std::size_t source_metadata_bytes_max = 4096;
-/// The texts of one call's result take at most this number of bytes, whatever the brokers repeat.
+/// Memory limit of one call's result, however often the brokers repeat a string.
 constexpr std::size_t coordinators_bytes_max = 256 * MiB;
 
 bool has_code(std::int16_t code, protocol::error_code which) noexcept {
@@ -32,7 +32,7 @@ std::vector<std::string_view> keys_of(const share& part, std::span<const std::st
   return {distinct.begin(), distinct.end()};
 }
 
-/// Calls `take(place, element)` for each place of the share whose key an element has.
+/// Calls `take(index, element)` for each key of the share that the response has an element for.
 template <class Element, class Take>
 void match_keys(const share& part, std::span<const std::string> keys,
                 const std::vector<Element>& elements, std::string_view Element::*key, Take take) {
@@ -275,7 +275,7 @@ call_result<std::vector<std::string>> coordinators::groups() {
   const auto listed = ask_all_brokers<protocol::list_groups_response>(
       source_, protocol::list_groups_request{}, "ListGroups",
       [&](std::int32_t, const protocol::list_groups_response& response) -> call_result<> {
-        // A name that is too long stays so, because the callers report the names that are invalid.
+        // A name that is too long is cut to one byte above the limit, so that callers report it.
         for (const auto& each : response.groups)
           if (!each.group_id.empty() && each.protocol_type != "share" &&
               each.protocol_type != "connect")
@@ -292,7 +292,7 @@ call_result<std::vector<std::string>> coordinators::groups() {
 call_results<std::uint32_t> coordinators::members(std::span<const std::string> names) {
   call_results<std::uint32_t> results(names.size(), unanswered("DescribeGroups"));
   const auto brokers = of_groups(names, results);
-  // DescribeGroups calls a group dead that has another protocol than the classic one.
+  // DescribeGroups reports a group as `Dead` if it does not use the classic protocol.
   std::vector<std::int32_t> of_dead(names.size(), any_broker);
   using described = protocol::describe_groups_response::described_group;
   const auto write = [&](const share& part) {
@@ -441,7 +441,7 @@ call_result<> coordinators::abort_transaction(const std::string& id) {
   const auto response = decoded<protocol::init_producer_id_response>(*asked);
   if (!response)
     return tl::unexpected{response.error()};
-  // The coordinator answers CONCURRENT_TRANSACTIONS when it has begun the abort.
+  // The coordinator returns CONCURRENT_TRANSACTIONS when it has begun the abort.
   if (response->error_code != 0 &&
       !has_code(response->error_code, protocol::error_code::concurrent_transactions))
     return refused_with(response->error_code, "InitProducerId of " + id);

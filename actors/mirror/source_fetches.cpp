@@ -9,8 +9,8 @@ namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
-/// A broker sends the first batch whole, whatever the limits say. The largest one that a mirror
-/// takes has 16 MiB, and the rest is for the heads of the partitions.
+/// A broker sends the complete first batch, even above `max_bytes`. A mirror accepts batches of up
+/// to 16 MiB, and the remainder is for the partition headers.
 constexpr std::size_t fetch_excess_bytes = 17 * MiB;
 constexpr std::int32_t fetch_throttle_ms_max = 300'000;
 constexpr std::int16_t first_fetch_by_id = 13;
@@ -37,7 +37,7 @@ bool read_cut_partition(protocol::reader& io, fetched_partition& to) {
   whole(to.records);
   if (io.failed() || !whole.failed())
     return !io.failed();
-  // The length of the records has four bytes, or else ends with a byte below 128.
+  // The length of the records is an int32, or a varint in flexible versions.
   const auto rest = io.rest();
   std::size_t length_bytes = io.flexible ? 1 : 4;
   while (io.flexible && length_bytes <= rest.size() && rest[length_bytes - 1] >= std::byte{0x80})

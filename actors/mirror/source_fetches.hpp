@@ -1,4 +1,4 @@
-// A Kafka source has at most one Fetch under way for each broker, and this class keeps them. No
+// This class tracks the Fetch requests in flight to a Kafka source, at most one for each broker. No
 // function blocks. The thread that owns the session owns this object.
 #pragma once
 
@@ -10,8 +10,8 @@
 
 namespace lance::actors::mirror::from_kafka {
 
-/// Decodes a response of Fetch. If it was cut at its bound, the result ends with the partition in
-/// which the cut lies, and that partition has the front of its records.
+/// Decodes a Fetch response. If it was truncated at its size limit, the result ends with the
+/// partition in which it was truncated, and that partition has a prefix of its records.
 [[nodiscard]] call_result<protocol::fetch_response>
 decode_fetch(const client::kafka::exchange& asked, std::size_t elements = listed_elements_max);
 
@@ -34,7 +34,7 @@ class fetches {
   };
   struct under_way {
     std::int32_t broker = any_broker;
-    std::unique_ptr<std::vector<wanted_topic>> topics{}; ///< The request views the names.
+    std::unique_ptr<std::vector<wanted_topic>> topics{}; ///< Owns the names in the request.
     std::vector<cluster::mirror::source_records> unrouted{};
     exchange_ptr asked{};
   };
@@ -45,7 +45,7 @@ class fetches {
   session& source_;
   std::vector<under_way> under_way_;
   std::vector<exchange_ptr> taken_;
-  /// Each broker delays its next request by this time.
+  /// Last `throttle_time_ms` of each broker, which delays its next request.
   std::map<std::int32_t, std::uint32_t> throttle_ms_;
 };
 

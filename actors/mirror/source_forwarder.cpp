@@ -19,11 +19,10 @@ namespace lance::actors::mirror {
 
 namespace {
 
-/// The bounds hold for queued batches and those under way together. A session waits for room.
+/// Limits of queued and in-flight batches together. At a limit, the client's connection waits.
 constexpr std::size_t forwarder_bytes_max = 64 * MiB;
 constexpr std::size_t forwarder_batches_max = 16'384;
-/// Each batch for a moved leader fails, but the source is asked for its leaders only at this
-/// interval.
+/// Minimum interval of Metadata requests, because every batch fails after a leader change.
 constexpr std::uint64_t forwarder_lookup_pause_ns = 100 * ms_in_ns;
 constexpr std::uint64_t forwarder_wait_ns = 500 * ms_in_ns;
 
@@ -31,8 +30,9 @@ constexpr std::int64_t forwarded_offset_max = std::int64_t{1} << 62U;
 constexpr auto forwarder_retry =
     static_cast<std::int16_t>(wire::kafka::error_code::not_enough_replicas);
 
-// These codes decide the batch or its producer, so the client has to see them. Every other code is
-// about the way to the source or about the link's rights, and a client must only retry.
+// Returns true for error codes about the batch or its producer, which the client has to see. All
+// other codes concern the route to the source or the link's permissions, and the client only
+// retries.
 bool forwarder_passes(std::int16_t code) noexcept {
   using wire::kafka::error_code;
   constexpr auto record_list_too_large = static_cast<error_code>(18);
@@ -93,7 +93,7 @@ struct source_forwarder::state {
   std::map<std::uint64_t, open_batch> under_way;
   std::uint64_t last_cookie = 0;
   std::set<std::string, std::less<>> routed; ///< The source knows the leaders of these topics.
-  std::set<std::string, std::less<>> stale;  ///< A batch of these topics has missed its leader.
+  std::set<std::string, std::less<>> stale;  ///< Topics whose leaders need a new lookup.
   std::uint64_t lookup_due_ns = 0;
 };
 
@@ -164,7 +164,7 @@ void source_forwarder::state::note_failure(const std::string& topic,
   outcomes.failed(topic, {why.cause, wire::mirror_text(detail)}, runtime::real_clock{}.steady_ns());
 }
 
-// A cut-over stops waiting for a node whose tables are not current.
+// A node with stale tables must not send, because a cut-over no longer waits for that node.
 void source_forwarder::state::start(open_batch batch) {
   bool may_send = false;
   {

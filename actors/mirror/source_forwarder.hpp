@@ -24,15 +24,15 @@ class source_forwarder final : public batch_forwarder {
   /// From now on the forwarder takes only batches of these topics. It still sends queued batches of
   /// others, for which a cut-over waits, unless the node's tables are no longer current.
   void set_topics(std::set<std::string, std::less<>> topics, bool tables_current = true);
-  /// These three functions are those of forwarding_log.
+  /// These three functions call take(), put_back() and failures() of forwarding_log under a lock.
   [[nodiscard]] std::vector<wire::mirror_forwarding> take_outcomes();
   void put_back(const std::vector<wire::mirror_forwarding>& outcomes);
   [[nodiscard]] std::uint64_t failures() const;
-  /// Returns true if no batch of the topic is queued or under way.
+  /// Returns true if no batch of the topic is queued or in flight.
   [[nodiscard]] bool is_idle(std::string_view topic) const;
   [[nodiscard]] std::uint64_t forwarded_bytes() const noexcept;
-  /// Answers all open batches with 19, and waits for the thread. The owner first ends the
-  /// connections of the source.
+  /// Fails all pending batches with NOT_ENOUGH_REPLICAS, and joins the thread. The owner first
+  /// closes the connections of the source.
   void stop();
 
  private:

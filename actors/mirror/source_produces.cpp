@@ -9,7 +9,7 @@ namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
-/// A broker remembers five batches of a producer, so it recognises the repetition of each.
+/// A broker remembers the last five batches of a producer, so it can deduplicate each retry.
 constexpr std::size_t produces_under_way_max = 5;
 /// A request takes no further batch beyond this size, and looks at a bounded number of waiting
 /// batches.

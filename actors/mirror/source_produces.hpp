@@ -33,7 +33,7 @@ class produces {
     std::vector<std::byte> bytes{};
   };
   struct sent_request {
-    /// The request views the names and bytes of these batches.
+    /// The request points into the topic names and bytes of these batches.
     std::vector<started_batch> batches{};
     exchange_ptr asked{};
   };

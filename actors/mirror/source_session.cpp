@@ -11,12 +11,13 @@ namespace lance::actors::mirror::from_kafka {
 
 namespace {
 
-/// Each broker may take a thread while it is connected, and three connections afterwards.
+/// Each broker may need a thread while the client connects, and three connections afterwards.
 constexpr std::size_t source_brokers_max = 1000;
 constexpr std::size_t source_host_bytes_max = 255;
 
 mirror_cause cause_of_code(std::int16_t code) noexcept {
-  // Kafka's codes 8, 13, 20 and 78 tell of a broker or a replica that is away for a while.
+  // BROKER_NOT_AVAILABLE, NETWORK_EXCEPTION, NOT_ENOUGH_REPLICAS_AFTER_APPEND and
+  // OFFSET_NOT_AVAILABLE mean that a broker or a replica is temporarily unavailable.
   if (code == 8 || code == 13 || code == 20 || code == 78)
     return mirror_cause::unreachable;
   switch (static_cast<protocol::error_code>(code)) {
@@ -286,8 +287,8 @@ void session::ask(std::int32_t broker, const exchange_ptr& asked) {
   await(asked);
 }
 
-// The brokers follow the link's addresses in the order, so the copy goes on when the operator has
-// already moved the bootstrap name.
+// The known brokers are tried after the bootstrap addresses, so the copy continues when the
+// operator has already pointed the bootstrap name elsewhere.
 void session::ask_any(const exchange_ptr& asked) {
   auto addresses = bootstrap_;
   for (const auto& each : brokers_)

@@ -1,5 +1,5 @@
 // A session knows the brokers of a link's source and the leaders of its partitions, and sends
-// requests to them. The other files source_* build the calls of cluster::source_cluster on it.
+// requests to them. The other source_* files implement cluster::mirror::source_cluster with it.
 //
 // One thread owns a session. Calls that return a response block for a bounded time.
 #pragma once
@@ -32,17 +32,17 @@ inline constexpr std::int32_t any_broker = -1;
 [[nodiscard]] tl::unexpected<wire::mirror_error> failed_with(mirror_cause cause,
                                                              std::string_view detail);
 [[nodiscard]] tl::unexpected<wire::mirror_error> failed_with(const client::failure& why);
-/// The source has answered the request `what` with this error code of Kafka.
+/// Converts Kafka's error code in the response to the request `what` into an error.
 [[nodiscard]] tl::unexpected<wire::mirror_error> refused_with(std::int16_t code,
                                                               std::string_view what);
-/// The response lacks an element for `what`.
+/// Returns the error for an incomplete or invalid response to the request `what`.
 [[nodiscard]] tl::unexpected<wire::mirror_error> unanswered(std::string_view what);
 
-/// Reads the link's file. A link without one has neither TLS nor SASL. Blocks.
+/// Reads the link's credentials file. A link without one has neither TLS nor SASL. Blocks.
 [[nodiscard]] client::outcome<client::kafka::credentials> credentials_of(const std::string& name,
                                                                          const source_means& means);
 
-/// The response views the bytes of the exchange.
+/// Decodes the response. The result points into the bytes of the exchange.
 template <class Response>
 [[nodiscard]] call_result<Response> decoded(const client::kafka::exchange& asked,
                                             std::size_t elements = protocol::elements_max) {
@@ -62,8 +62,8 @@ class session {
  public:
   session(const wire::mirror_link& link, const source_means& means);
 
-  /// Only this call changes the routes of known topics, so a task has seen each topic id and
-  /// epoch that its requests name. `with_rights` also asks for topic_route::operations.
+  /// Sends Metadata. Only this call changes the routes of known topics, so a task has seen each
+  /// topic id and epoch in its requests. `with_rights` also requests topic_route::operations.
   [[nodiscard]] call_result<cluster::mirror::source_catalog>
   catalog(std::span<const std::string> topics, bool with_rights = false);
   /// Asks the source for its present brokers.
@@ -80,11 +80,11 @@ class session {
   /// Does not wait. A request to an unknown broker fails at once.
   void submit(purpose use, std::int32_t broker, const exchange_ptr& asked);
   void await(const exchange_ptr& asked);
-  /// Sends a request to one broker, and waits for its end.
+  /// Sends a request to one broker, and waits for the response or a failure.
   void ask(std::int32_t broker, const exchange_ptr& asked);
-  /// Tries the addresses in turn until one answers, so the request must change nothing.
+  /// Tries the addresses in turn until one responds, so the request must be read-only.
   void ask_any(const exchange_ptr& asked);
-  /// Finds a broker that answers, and sends the request to it once.
+  /// Finds a broker that responds, and sends the request to it without a retry.
   void change(const exchange_ptr& asked);
 
   [[nodiscard]] client::kafka::broker_pool& pool() noexcept { return pool_; }
@@ -107,15 +107,15 @@ class session {
 /// A share is the part of a call that one request to one broker carries.
 struct share {
   std::int32_t broker = any_broker;
-  std::vector<std::size_t> places{}; ///< Each place is an index into the call's list.
+  std::vector<std::size_t> places{}; ///< Indexes into the call's list.
   exchange_ptr asked{};
 };
-/// Divides the places of a list by their brokers, and leaves out those with a negative one.
+/// Groups the indexes of a list by broker, and omits those with a negative broker id.
 [[nodiscard]] std::vector<share> shares_of(std::span<const std::int32_t> brokers,
                                            std::size_t places_max);
 
 /// Sends the request that `write(share)` makes for each share, and passes each response to
-/// `read(share, response)`. A failed request becomes the result of all its places.
+/// `read(share, response)`. The error of a failed request becomes the result of all its elements.
 template <class Response, class T, class Write, class Read>
 void ask_shares(session& source, std::vector<share> shares, call_results<T>& results, Write write,
                 Read read, std::size_t elements = protocol::elements_max) {

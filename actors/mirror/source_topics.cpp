@@ -15,7 +15,7 @@ constexpr std::size_t topics_in_settings_request_max = 200;
 constexpr std::size_t source_settings_max = 256;
 constexpr std::int8_t topic_as_resource = 2;
 
-// ListOffsets has these values in the place of a time.
+// Special timestamps of ListOffsets.
 constexpr std::int64_t latest_offset = -1;
 constexpr std::int64_t earliest_offset = -2;
 constexpr std::int64_t earliest_local_offset = -4;
@@ -24,7 +24,7 @@ std::string named(std::string_view request, const cluster::mirror::source_partit
   return std::string{request} + " of " + at.topic + "-" + std::to_string(at.partition);
 }
 
-/// Finds the place that a partition of a response answers, and passes over all that was not asked.
+/// Maps a partition of a response to its index in the call, and ignores unrequested partitions.
 class partition_places {
  public:
   partition_places(const share& part,
@@ -46,8 +46,8 @@ class partition_places {
   std::map<key, std::size_t> places_;
 };
 
-/// Divides the partitions by their leaders, and presets each result with a failure. Kafka refuses a
-/// request that names a partition twice, so a repetition goes into another request.
+/// Groups the partitions by leader, and presets each result with a failure. Kafka rejects a request
+/// that names a partition twice, so a duplicate goes into another request.
 template <class T>
 std::vector<share> by_leader(session& source,
                              std::span<const cluster::mirror::source_partition> partitions,
@@ -140,7 +140,7 @@ settings_in(const protocol::describe_configs_response::describe_configs_result& 
   return settings;
 }
 
-/// Returns the size of the largest replica of each partition. A broker that is down is passed over.
+/// Returns the size of the largest replica of each partition. Skips brokers that are down.
 call_result<std::vector<std::uint64_t>>
 local_sizes(session& source, std::span<const cluster::mirror::source_partition> partitions) {
   const auto brokers = source.brokers();
@@ -216,7 +216,7 @@ describe_source_configs(session& source, std::span<const std::string> topics,
 
 } // namespace
 
-// A LANCE source shows the retention rule only on request. Kafka ignores the unknown key.
+// A LANCE source returns the retention rule and `keep.for.groups` only if a request names them.
 call_results<wire::topic_settings> read_settings(session& source,
                                                  std::span<const std::string> topics) {
   auto results = describe_source_configs(source, topics, std::nullopt);
@@ -279,7 +279,7 @@ read_offsets(session& source, std::span<const cluster::mirror::source_partition>
                               which == stable);
   if (which != cluster::mirror::source_position::time)
     return results;
-  // The watermark is read first. A later one could lie behind a record that came in between.
+  // The high watermark is read first. A later one could lie beyond a record appended in between.
   auto found = list_offsets(source, partitions, std::max<std::int64_t>(time_ms, 0), false);
   for (std::size_t place = 0; place < results.size(); ++place)
     if (!found[place] || *found[place] >= 0)

@@ -26,11 +26,10 @@ constexpr std::size_t survey_notes_max = 1000;
 constexpr std::size_t survey_names_shown = 10;
 constexpr std::size_t survey_partitions_read = 8;
 constexpr std::size_t survey_groups_at_once = 500;
-/// The client waits for the whole survey, so a part whose cost grows with the source ends early.
+/// Time limit of each check whose cost grows with the source, because the client is waiting.
 constexpr std::uint64_t survey_part_ns = 2 * s_in_ns;
 
-/// A broker that does not tell the rights sets the highest bit. Nothing is then known to be
-/// missing.
+/// A broker that omits the authorized operations sets the sign bit. None then counts as missing.
 bool lacks_operation(std::int32_t operations, wire::acl_operation wanted) noexcept {
   return operations >= 0 && (operations >> static_cast<int>(wanted) & 1) == 0;
 }
@@ -340,7 +339,7 @@ class surveyor {
       remark("rights", "forward and return need Write on " + some_names(unwritable));
     const auto asked = exchange_of(protocol::metadata_request{
         .allow_auto_topic_creation = false, .include_cluster_authorized_operations = true});
-    asked->api.oldest = 8; // Only the versions 8 to 10 tell the rights on the cluster.
+    asked->api.oldest = 8; // Only versions 8 to 10 have the cluster's authorized operations.
     asked->api.newest = 10;
     source_.ask_any(asked);
     if (const auto reported = decoded<protocol::metadata_response>(*asked);
@@ -352,8 +351,8 @@ class surveyor {
                        "cut-over of a topic with transactions needs --force");
   }
 
-  // ListTransactions leaves out the ids that the credentials may not see, and reports no error. A
-  // broker checks the right before it looks an id up, so any id shows whether the right is general.
+  // ListTransactions silently omits the ids that the credentials may not describe. A broker
+  // authorizes before it looks an id up, so a made-up id shows whether they may describe all ids.
   void survey_transactions() {
     const auto asked =
         exchange_of(protocol::describe_transactions_request{{"lance-mirror-survey"}});
@@ -432,7 +431,7 @@ class surveyor {
   cluster::mirror::target_cluster& target_;
   client::admin& own_;
   session source_;
-  std::unique_ptr<cluster::mirror::source_cluster> calls_; ///< For the code that the tasks run too.
+  std::unique_ptr<cluster::mirror::source_cluster> calls_; ///< For code shared with the tasks.
   std::string own_id_;
   std::uint32_t nodes_ = 1;
   std::uint32_t replicas_ = 1;

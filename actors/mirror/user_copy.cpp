@@ -83,7 +83,7 @@ std::vector<wire::access_change> user_changes(const wire::exported_user& wanted,
         wire::new_token{wanted.name, wanted.sha256, wanted.expires_s, wanted.scram});
     return changes;
   }
-  // A user ends with its last password, so the new ones are set before another is removed.
+  // Removing the last password deletes the user, so new passwords are set first.
   for (const bool removes : {false, true})
     for (const bool sha512 : {false, true}) {
       const auto keys =
@@ -101,7 +101,7 @@ wire::mirror_note revocation_note(const wire::mirror_mark& user, const std::stri
                sentence + ": " + runtime::lnc_command("token revoke", user.key, "--cluster"))}};
 }
 
-// Once the users have ceased to follow, the link only names those that the source removes.
+// Returns a note for each user that the plan removes, for removals that are only reported.
 std::vector<wire::mirror_note> removals_in(const user_plan& plan) {
   std::vector<wire::mirror_note> notes;
   for (const auto& step : plan.steps)
@@ -199,9 +199,9 @@ class user_planner {
   std::set<std::pair<wire::mirror_mark_kind, std::string>> marked_;
 };
 
-// A user that differs from the source's matters if it has rights on a topic that follows. A user
-// with rights only on own topics belongs to an application that has moved, and outlasts the
-// source's.
+// Makes the note about a user blocking if it has permissions on a following topic, and is not an
+// administrator. Withholds the removal of a user with permissions only on forked topics, because
+// its application has moved here.
 void weigh_by_rights(user_plan& plan, const std::vector<cluster::mirror::grant>& grants,
                      const cluster::mirror::mirrors& table, const std::string& link) {
   std::vector<std::string> following;
@@ -240,7 +240,7 @@ void weigh_by_rights(user_plan& plan, const std::vector<cluster::mirror::grant>&
   std::ranges::move(removals_in(withheld), std::back_inserter(plan.notes));
 }
 
-// The mark says which keys the link last found on both sides.
+// Prefix of the marks with a hash of the credentials that a user last had on both sides.
 constexpr std::string_view keys_mark_prefix = "keys ";
 wire::mirror_mark keys_mark_of(const wire::exported_user& user) {
   const auto sum = runtime::fnv1a(user.sha256 + user.password_256 + user.password_512);
@@ -257,8 +257,8 @@ std::map<std::string, wire::mirror_mark> keys_marks_by_user(const cluster::mirro
   return found;
 }
 
-// A user protects the own topics too. So one that was removed here stays removed, and a password
-// that was changed here stays until the source's changes.
+// Keeps local changes, because credentials also give access to own topics. A user that was removed
+// here stays removed, and a password that was changed here stays until the source's changes.
 void spare_local_changes(user_plan& plan, const cluster_users& at_source,
                          const std::map<std::string, wire::mirror_mark>& copied) {
   std::erase_if(plan.steps, [&](const user_step& step) {
@@ -308,7 +308,7 @@ tl::unexpected<wire::mirror_error> own_users_failed(const client::failure& why) 
                                  "the users of this cluster: " + why.sentence);
 }
 
-// After any other failure the change may have taken effect.
+// Returns true for a definite rejection. After any other failure the change may have taken effect.
 bool is_final_for_user(errc code) noexcept {
   return code == errc::invalid_request || code == errc::invalid_name ||
          code == errc::topic_exists || code == errc::throttled;

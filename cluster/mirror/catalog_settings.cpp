@@ -15,7 +15,7 @@ namespace lance::cluster::mirror {
 
 namespace {
 
-// Without these settings a topic follows its node or its policy, and not Kafka's default.
+// The defaults of these settings come from the node or the topic's policy, and not from Kafka.
 bool depends_on_this_cluster(std::string_view name) noexcept {
   constexpr std::array<std::string_view, 7> prefixes{
       "cleanup.policy", "flush.",     "max.message.bytes", "min.insync.replicas",

@@ -34,7 +34,7 @@ struct catalog_task::state {
   catalog_duty starts{};
   std::shared_ptr<const mirror_tables> seen{};
   std::uint64_t link_revision = 0;
-  std::vector<std::pair<std::string, std::uint64_t>> awaited{}; ///< These rows await their topics.
+  std::vector<std::pair<std::string, std::uint64_t>> awaited{}; ///< Recopies without a topic yet.
 
   void notice_changes(const std::shared_ptr<const mirror_tables>& tables,
                       const wire::mirror_link& row) {
@@ -74,7 +74,7 @@ struct catalog_task::state {
   bool follow_acls(const wire::mirror_link& row, upcoming_topics upcoming) {
     const auto began_ms = target.wall_ms();
     call_result<std::vector<wire::mirror_note>> notes{};
-    if (row.acls && upcoming.cluster.empty()) { // The id says whether the source has rules.
+    if (row.acls && upcoming.cluster.empty()) { // The cluster id shows whether it is a LANCE.
       if (const auto catalog = source.catalog({}))
         upcoming.cluster = catalog->cluster;
       else

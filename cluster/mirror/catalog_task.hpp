@@ -32,7 +32,7 @@ class catalog_task {
   std::unique_ptr<state> state_;
 };
 
-/// Copies the shape of these topics once more, which a cut-over does before it drains.
+/// Copies the partition counts and settings of these topics. A cut-over does so before it drains.
 [[nodiscard]] call_result<> copy_shapes(const std::string& link,
                                         std::span<const std::string> topics, source_cluster& source,
                                         target_cluster& target);

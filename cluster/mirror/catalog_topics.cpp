@@ -16,7 +16,7 @@ namespace {
 
 using wire::mirror_cause;
 
-/// Above the source's epochs there has to be room for the base, for recopies, and for the terms.
+/// Leaves room above the source's leader epochs for the epoch base, recopies and local terms.
 constexpr std::int32_t catalog_epoch_max =
     std::numeric_limits<std::int32_t>::max() - 64 * wire::mirror_epoch_margin;
 
@@ -38,7 +38,7 @@ class catalog_planner {
   catalog_planner(const wire::mirror_link& link, const mirror_tables& tables)
       : link_(link), tables_(tables), changes_{.link = link.name} {}
 
-  /// Decides whether the topic needs its settings, and then takes it into `selected`.
+  /// Adds the topic to `selected` if its settings have to be read.
   void select(const source_topic& topic) {
     const auto found = tables_.table.topics().find(topic.name);
     if (found == tables_.table.topics().end())
@@ -142,8 +142,8 @@ class catalog_planner {
     const auto updated = target.update(changes_);
     if (!updated)
       return tl::unexpected{updated.error()};
-    // The refusal of a row also refuses the topic's shape, without a cause. Only a refusal that has
-    // no cause at all means that the row has changed meanwhile, so that another round helps.
+    // A rejected row also rejects the topic's shape, without a cause. If no rejection of a topic
+    // has a cause, its row was changed concurrently. Only then does another round help.
     std::set<std::string_view> explained;
     for (const auto& each : updated->refused)
       if (each.error.is_set())
@@ -155,7 +155,7 @@ class catalog_planner {
       else if (!explained.contains(each.subject))
         round_.incomplete = true;
     }
-    // The next round knows the replicas of the new topics, and checks min.insync.replicas by them.
+    // The next round knows the new topics' replication factor, and validates min.insync.replicas.
     round_.incomplete = round_.incomplete || !guessed_.empty();
     return std::move(round_);
   }
@@ -212,7 +212,7 @@ wire::mirror_error why_not_mirrored(const source_topic& topic) {
     return topic.error;
   if (topic.partitions.size() > wire::mirror_partitions_max)
     return too_wide(topic);
-  // A source tells the epochs of a topic reliably only once the topic has a leader.
+  // A source reports the leader epochs of a topic reliably only once the topic has a leader.
   if (std::ranges::all_of(topic.partitions,
                           [](const source_leader& each) { return each.broker < 0; }))
     return {mirror_cause::unreachable, "no partition of " + topic.name + " has a leader"};

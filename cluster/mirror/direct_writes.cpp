@@ -7,7 +7,7 @@
 namespace lance::cluster::mirror {
 
 void direct_write_finder::add_forwarded(std::int64_t from, std::int64_t end) {
-  // Ranges pile up only beside direct writes, while the copy is paused.
+  // Ranges accumulate only between direct writes, while the copy is paused.
   constexpr std::size_t ranges_max = 1024;
   if (forwarded_.size() == ranges_max)
     forwarded_.erase(forwarded_.begin());

@@ -16,9 +16,10 @@ namespace lance::cluster::mirror {
 class direct_write_finder {
  public:
   void add_forwarded(std::int64_t from, std::int64_t end);
-  /// The first end only says where the search begins.
+  /// Records the source's high watermark. The first call only sets where the search begins.
   void add_source_end(std::int64_t end, std::uint64_t now_ns);
-  /// All batches that were forwarded before this time have been added.
+  /// Checks the high watermarks seen up to `settled_ns` for direct writes. The caller has added all
+  /// batches that were forwarded before that time.
   void settle(std::uint64_t settled_ns);
 
   [[nodiscard]] const wire::mirror_direct_writes& found() const noexcept { return found_; }

@@ -154,7 +154,7 @@ std::vector<call_results<std::int64_t>> find_partings(source_cluster& source,
     if (!tail) {
       partings[topic_of_log[at]][each.partition] = tl::unexpected{tail.error()};
     } else if (tail->epoch >= 0 && (!each.row->is_forked() || tail->end <= each.extent.end)) {
-      // After a compaction here, the batch that has the last offset may lie behind the fork.
+      // After a local compaction, the batch that has the last offset may lie beyond the fork.
       asked.push_back({{each.row->name, each.partition}, tail->epoch});
       checked.push_back(at);
     }

@@ -14,12 +14,12 @@
 
 namespace lance::cluster::mirror {
 
-/// These facts describe the last batch of a log that came from the source.
+/// The tail of a log: its last batch that was copied from the source.
 struct copied_tail {
-  std::int32_t epoch = -1; ///< The epoch is negative if the log has no such batch.
+  std::int32_t epoch = -1; ///< Leader epoch at the source; negative without such a batch.
   std::int64_t end = 0;
   bool is_new = false; ///< The log never had a record.
-  /// A return has left the source at `end`. The last batch there may be older than `epoch`.
+  /// The source's log ended at `end` after a return. Its last batch may be older than `epoch`.
   bool is_returned = false;
   std::optional<wire::kafka::batch_head> head{};
 };
@@ -30,16 +30,16 @@ struct tail_search {
   log_id log{};
   target_extent extent{};
 };
-/// Reads all logs together, backwards from the ends of their extents. The row's `returned` is the
-/// tail until a later batch has an epoch.
+/// Finds the tails of all logs together, by reading backwards from their ends. After a return,
+/// mirror_fork::returned stands for the tail until a later batch has a leader epoch.
 [[nodiscard]] call_results<copied_tail> find_checked_tails(target_cluster& target,
                                                            std::span<const tail_search> logs);
 
 /// Returns true if the source's response for the tail's epoch shows that it has lost the tail.
 [[nodiscard]] bool is_truncated(const copied_tail& tail, const source_epoch_end& response) noexcept;
 
-/// Returns for each partition the offset at which the logs part, or -1 where they do not. The
-/// source needs a catalog of the topic. A forked log is compared up to its fork.
+/// Returns for each partition the offset at which the local log diverges from the source's, or -1.
+/// The caller has called source.catalog() for the topic. A forked log is compared up to its fork.
 [[nodiscard]] call_results<std::int64_t> find_partings(source_cluster& source,
                                                        target_cluster& target,
                                                        const wire::mirror_topic& row,
@@ -49,7 +49,7 @@ struct copied_topic {
   const wire::mirror_topic* row = nullptr;
   std::span<const log_id> logs{};
 };
-/// Returns the partings of several topics, and asks the source and the target about all together.
+/// Returns the diverging offsets of several topics, with batched requests to source and target.
 [[nodiscard]] std::vector<call_results<std::int64_t>>
 find_partings(source_cluster& source, target_cluster& target, std::span<const copied_topic> topics);
 

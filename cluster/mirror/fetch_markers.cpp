@@ -35,7 +35,7 @@ void keep_front(framed_batches& framed, std::size_t frames) {
     framed.last_epoch = std::max(framed.last_epoch, head_of(each).leader_epoch);
 }
 
-// Returns true if the log has no open transaction. Otherwise a review begins, or a pause.
+// Returns true if the log has no open transaction. Otherwise starts a review, or backs off.
 bool none_open(fetch_context& with, fetch_partition& part) {
   if (!part.appends.empty()) {
     part.pause.fail(with.target.steady_ns());
@@ -91,7 +91,7 @@ void treat_gap(fetch_context& with, fetch_partition& part, framed_batches& frame
       keep_front(framed, 0);
     return;
   }
-  // The markers take the time of the next batch, so they change no search by time.
+  // The markers get the next batch's timestamp, so lookups by timestamp do not change.
   auto markers = marker_frame_of(*review, gap->from, room_in(*gap), head_of(*gap).first_timestamp);
   if (markers.empty())
     return;

@@ -11,11 +11,12 @@
 
 namespace lance::cluster::mirror {
 
-/// Takes the frames for the cursor's end, and leaves those that the log may append. Before a gap
-/// the function cuts them, begins a review, or puts markers in their place.
+/// Reduces `framed`, which begins at the cursor, to the frames that the log may append now. If a
+/// gap may hide a marker, the function drops the frames from the gap on. At the gap it starts a
+/// fetch_review, and afterwards replaces the frames with the missing markers.
 void restore_markers(fetch_context& with, fetch_partition& part, framed_batches& framed);
 
-/// Takes the response to a Fetch of the cursor's review. Errors: those of frame_batches().
+/// Processes a Fetch response for the cursor's review. Errors: those of frame_batches().
 [[nodiscard]] call_result<> review_transactions(fetch_cursor& cursor,
                                                 const source_records& response);
 

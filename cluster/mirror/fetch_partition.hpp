@@ -30,14 +30,15 @@ struct fetch_backoff {
   [[nodiscard]] std::uint64_t failures() const noexcept { return delays ? delays->failures() : 0; }
 };
 
-/// The target has not confirmed this append yet.
+/// An append in flight, which the target has not acknowledged yet.
 struct fetch_append {
   std::int64_t end = 0;
   std::uint64_t bytes = 0;
   fetch_moment completes{}; ///< The copy is complete up to this time once the append is committed.
 };
 
-/// The copy is complete up to `sent` once it has reached `end`, which the source has told then.
+/// The source's high watermark was `end` for the Fetch sent at `sent`. The copy is complete up to
+/// that time once it has reached `end`.
 struct fetch_goal {
   std::int64_t end = 0;
   fetch_moment sent{};
@@ -57,13 +58,13 @@ struct fetch_review {
   std::vector<transaction> open{};
 };
 
-/// The cursor is valid for one term of the log. A closed log has none.
+/// The fetch position of a partition, valid for one term of its log. A closed log has no cursor.
 struct fetch_cursor {
   term in_term{};
-  std::int64_t start = 0;          ///< The log begins at this offset.
-  std::int64_t next = 0;           ///< The log ends here after all appends that are under way.
-  std::optional<copied_tail> tail; ///< The tail is unknown until it has been read.
-  std::int64_t floor = 0;          ///< The source has no wanted record below this offset.
+  std::int64_t start = 0;          ///< Log start offset of the copy.
+  std::int64_t next = 0;           ///< Log end offset after all appends in flight.
+  std::optional<copied_tail> tail; ///< Empty until the tail has been read.
+  std::int64_t floor = 0;          ///< The source's log start offset, or that of `--since`.
   /// Earlier leaders of the source may have acknowledged the records below this offset.
   std::int64_t inherited_end = 0;
   std::int64_t blank_end = 0; ///< The log has only blank batches below this offset.
@@ -84,7 +85,7 @@ struct fetch_cursor {
   }
 };
 
-/// A verdict ends the copy of the topic once the partition's appends have ended.
+/// A fatal error of a partition. It stops the topic once the appends in flight have completed.
 struct fetch_failure {
   wire::mirror_error error{};
   std::int64_t parted = -1;
@@ -92,16 +93,16 @@ struct fetch_failure {
 
 struct fetch_partition {
   fetched_log shown{};
-  std::int32_t epoch_base = 0; ///< A recopy changes the base, and may use the log's number again.
+  std::int32_t epoch_base = 0; ///< Detects a recopy, which may reuse the log id.
   bool is_wanted = true;
   std::optional<fetch_cursor> cursor;
   std::optional<source_leader> leader;
   bool is_checked = false; ///< The leader has confirmed the tail since the last new connection.
-  std::optional<std::int32_t> asked_broker; ///< This broker has a Fetch of the partition.
+  std::optional<std::int32_t> asked_broker; ///< Broker with a Fetch in flight for the partition.
   std::deque<fetch_append> appends;
   std::uint64_t append_bytes = 0;
-  std::int64_t began_ms = 0;  ///< No tombstone or marker was due to the log before this time.
-  unsigned bad_responses = 0; ///< The member counts corrupted or malformed responses in a row.
+  std::int64_t began_ms = 0;  ///< The copy has missed no tombstone or marker before this time.
+  unsigned bad_responses = 0; ///< Consecutive corrupted or malformed responses.
   fetch_backoff pause;
   std::optional<fetch_failure> failure;
 
@@ -122,7 +123,7 @@ struct fetch_context {
   std::shared_ptr<const mirror_tables> tables{};
   fetch_totals totals{};
   std::vector<fetch_event> events{};
-  /// The map has what the leaders of topics had reported. New tables or leaderships clear it.
+  /// Cached progress reports of partition leaders, by topic. New tables or leaderships clear it.
   std::map<std::string, std::vector<wire::mirror_progress>> reported{};
 
   /// A wanted partition always has its row, its topic and its link in `tables`.
@@ -130,16 +131,16 @@ struct fetch_context {
   [[nodiscard]] const mirrored_topic& topic_of(const fetch_partition& part) const;
   [[nodiscard]] const wire::mirror_link& link_row() const;
 
-  /// Pauses the partition, and shows the error.
+  /// Backs off, and reports the error in the partition's status.
   void pause(fetch_partition& part, wire::mirror_error error);
-  /// Pauses the partition for something that an election causes, which is shown only if it lasts.
+  /// Backs off after an error that a leader election can cause. Reports it only if it persists.
   void retry(fetch_partition& part, wire::mirror_error error);
-  /// Closes the log after a refusal of this cluster, and retries.
+  /// Closes the log after this cluster has rejected a request, and retries.
   void reopen(fetch_partition& part, errc code);
   void note(fetch_event event);
 };
 
-/// Returns an error whose sentence begins with the number of the partition.
+/// Returns an error whose message begins with the partition number.
 [[nodiscard]] wire::mirror_error error_of(const fetch_partition& part, wire::mirror_cause cause,
                                           const std::string& detail);
 

@@ -75,8 +75,8 @@ bool store_gap(fetch_context& with, fetch_partition& part, std::int64_t to) {
   return true;
 }
 
-// Prepares the log to go on at `to`, above its end. The deletion precedes the blank batches,
-// because a successor that finds them no longer sees that the copy was overtaken.
+// Prepares the log to resume at `to`, beyond its end. The deletion precedes the blank batches: a
+// new leader that finds them can no longer see that the source's retention overtook the copy.
 bool prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t to,
                   std::int64_t source_start) {
   if (!part.appends.empty()) {
@@ -84,7 +84,7 @@ bool prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t to,
     return false;
   }
   auto& cursor = *part.cursor;
-  // A log without records has missed some only if a leader has found it complete before.
+  // An empty log has missed records only if a leader has reported it as caught up before.
   if (cursor.tail->is_new) {
     const auto complete_ms =
         source_start <= cursor.next ? call_result<std::int64_t>{0} : fetch_complete_ms(with, part);
@@ -110,9 +110,10 @@ bool prepare_jump(fetch_context& with, fetch_partition& part, std::int64_t to,
   return true;
 }
 
-// Returns the latest time at which, as the log shows, the source had not yet compacted a record of
-// the log by a tombstone or marker that the log lacks. The source still had each record when it was
-// fetched, and has written all that the log lacks after the log's last batch.
+// Returns the latest time up to which the log proves that the source had compacted none of its
+// records because of a tombstone or marker that the log lacks. There are two proofs: the source
+// still had each record when it was fetched, and it wrote all uncopied records after the log's last
+// batch.
 call_result<std::int64_t> fetch_proved_ms(fetch_context& with, const fetch_partition& part) {
   constexpr std::int64_t append_delay_ms = 60'000; // A fetched batch is appended within this time.
   const auto start = part.cursor->start;
@@ -128,14 +129,14 @@ call_result<std::int64_t> fetch_proved_ms(fetch_context& with, const fetch_parti
     proved_ms = std::max(proved_ms, first->front().appended_ms - append_delay_ms);
   if (last->empty() || last->front().bytes.size() < wire::kafka::batch_head_bytes)
     return proved_ms;
-  // A producer may set any time. One that lies behind the append proves nothing.
+  // A producer may set any timestamp. One that is later than the local append proves nothing.
   const auto written_ms = wire::kafka::read_batch_head(last->front().bytes.data()).max_timestamp;
   return written_ms <= last->front().appended_ms ? std::max(proved_ms, written_ms) : proved_ms;
 }
 
-// Returns true if the log may take batches with gaps. Compaction at the source keeps a tombstone or
-// a marker for delete.retention.ms after it has removed the records that these stand for. Within
-// that time the log must therefore have been complete or empty, or its last batch was written.
+// Returns true if the log may append batches with gaps. Compaction at the source keeps a tombstone
+// or a marker for delete.retention.ms after it has removed the affected records. A gap is thus
+// harmless if, within that time, the log was caught up or empty, or its last batch was written.
 bool gap_is_harmless(fetch_context& with, fetch_partition& part) {
   constexpr std::int64_t default_retention_ms = 86'400'000;
   const auto& settings = with.topic_of(part).settings;
@@ -208,14 +209,14 @@ std::int64_t fetch_first_offset(const fetch_cursor& cursor, const source_records
   return response.watermark <= response.asked.offset ? response.asked.offset : cursor.next;
 }
 
-// Returns the moment up to which the copy is complete with the appends under way, if it is new. A
-// copy that always lags is complete up to the moment of the last watermark that it has passed.
+// Returns the time up to which the copy is complete after the appends in flight, if it advances. A
+// copy that always lags is complete up to the time of the last high watermark that it has passed.
 std::optional<fetch_moment> completed_moment(fetch_cursor& cursor, std::int64_t watermark,
                                              fetch_moment sent) {
   if (watermark < 0)
     return std::nullopt;
-  // A new leader of the source may tell a watermark below records that its predecessor has
-  // acknowledged.
+  // A new leader of the source may report a high watermark below records that the previous leader
+  // has acknowledged.
   const fetch_goal told{std::max(watermark, cursor.inherited_end), sent};
   if (cursor.next >= told.end) {
     cursor.goal.reset();
@@ -297,7 +298,7 @@ std::vector<mirror_frame> take_fetch_response(fetch_context& with, fetch_partiti
 
   const bool had_frames = !framed.frames.empty();
   restore_markers(with, part, framed);
-  if (had_frames && framed.frames.empty()) // The log may even be closed now.
+  if (had_frames && framed.frames.empty()) // restore_markers() may have reset the cursor.
     return {};
   if (!framed.frames.empty()) {
     if (cursor.tail->is_new || cursor.start >= cursor.next)
@@ -387,7 +388,7 @@ void stop_fetched_topic(fetch_context& with, fetch_partition& part) {
     return;
   with.note({.topic = part.shown.topic, .error = failure.error});
   part.close();
-  part.pause.until_ns = with.target.steady_ns() + s_in_ns; // The tables get the row meanwhile.
+  part.pause.until_ns = with.target.steady_ns() + s_in_ns; // Time for the tables to update.
 }
 
 } // namespace lance::cluster::mirror

@@ -8,22 +8,23 @@
 
 namespace lance::cluster::mirror {
 
-/// Returns the frames to append, and counts them as one append under way if there are any. The
-/// frames point into `answer`. The Fetch was sent at `sent`.
+/// Returns the frames to append, and counts them as one append in flight if there are any. The
+/// frames point into `response`. The Fetch was sent at `sent`.
 [[nodiscard]] std::vector<mirror_frame> take_fetch_response(fetch_context& with,
                                                             fetch_partition& part,
                                                             const source_records& response,
                                                             fetch_moment sent);
 
-/// Gives a verdict to each checked partition whose next batch is too large. Such a response ends
-/// its connection, so it is always the first one of a connection, which the fetcher drops.
+/// Sets `failure` of each checked partition whose next batch is too large. Such a response closes
+/// its connection, so each retry gets the first response of a new connection, which the fetcher
+/// otherwise discards.
 void find_oversized_batches(const fetch_partitions& asked, const source_fetched& fetched);
 
-/// Counts a corrupted or malformed response. The third one in a row gives the partition a verdict.
+/// Counts a corrupted or malformed response. The third consecutive one sets `part.failure`.
 void count_bad_response(fetch_context& with, fetch_partition& part,
                         const wire::mirror_error& error);
 
-/// Stops the topic of a partition that has a verdict and no append under way.
+/// Stops the topic of a partition that has a `failure` and no append in flight.
 void stop_fetched_topic(fetch_context& with, fetch_partition& part);
 
 } // namespace lance::cluster::mirror

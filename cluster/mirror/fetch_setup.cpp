@@ -104,7 +104,7 @@ fetch_partitions check_tails(fetch_context& with, const fetch_partitions& parts)
   return intact;
 }
 
-// Raises the floor of each partition to the offset that the source tells.
+// Raises the floor of each partition to the offset that ListOffsets returns for `which`.
 void raise_floors(fetch_context& with, const fetch_partitions& parts, source_position which) {
   if (parts.empty())
     return;
@@ -120,7 +120,7 @@ void raise_floors(fetch_context& with, const fetch_partitions& parts, source_pos
       lose_leader(with, *parts[i], responses[i].error());
 }
 
-// An offset that is out of range and not below the source's start may lie beyond its end.
+// Checks for a truncation after OFFSET_OUT_OF_RANGE that the log start offset does not explain.
 void check_ends(fetch_context& with, const fetch_partitions& parts) {
   if (parts.empty())
     return;

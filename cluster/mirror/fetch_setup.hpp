@@ -10,11 +10,11 @@ namespace lance::cluster::mirror {
 void open_fetched_logs(fetch_context& with, const fetch_partitions& parts);
 /// Reads the last batch that each log has from the source.
 void read_fetched_tails(fetch_context& with, const fetch_partitions& parts);
-/// Asks for the leaders of `parts`. The source then names the new epochs in each Fetch, so the
-/// function also updates each other partition of these topics in `all`.
+/// Looks up the source's leaders of `parts`. Each later Fetch carries the new leader epochs, so the
+/// function also updates the other partitions of these topics in `all`.
 void route_fetched_logs(fetch_context& with, const fetch_partitions& parts,
                         const fetch_partitions& all);
-/// Asks the leaders whether they still have the tails, and where the copies have to go on.
+/// Checks that the source's leaders have not truncated the tails, and finds where fetching resumes.
 void check_fetched_logs(fetch_context& with, const fetch_partitions& parts);
 
 } // namespace lance::cluster::mirror

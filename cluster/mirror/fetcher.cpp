@@ -17,24 +17,23 @@ namespace {
 /// One step reads at most this number of tails, so that open logs are fetched while others are
 /// being opened.
 constexpr std::size_t fetch_tails_per_step = 128;
-/// A broker whose partitions are all up to date rests for this time per partition. Every Fetch
-/// names all partitions, so fetching each small batch at once would take a core on both sides.
+/// Interval of fetches from a broker without lag, per partition. Every Fetch lists all partitions,
+/// so fetching each small batch at once would take a core on both sides.
 constexpr std::uint64_t fetch_rest_ns = 50 * us_in_ns;
 /// The fetcher cannot wait for the source and the target at once, and alternates at this interval.
 constexpr std::uint64_t fetch_poll_ns = 5 * ms_in_ns;
 constexpr std::uint64_t fetch_trim_ns = s_in_ns;
 constexpr std::uint64_t fetch_low_disk_ns = 2 * s_in_ns;
-/// The broker holds a Fetch only for this time while one of its partitions is left out for a
-/// moment.
+/// `max_wait_ms` of a Fetch that temporarily omits one of the broker's partitions.
 constexpr std::uint32_t fetch_short_wait_ms = 20;
 
 } // namespace
 
 struct fetch_broker {
-  /// The broker has answered the last Fetch. Until then it gets no request that blocks, but only a
-  /// small Fetch whose records are dropped.
+  /// The broker has responded to the last Fetch. Until then it gets no blocking request, but only a
+  /// small Fetch as a probe, whose records are discarded.
   bool responds = false;
-  std::optional<fetch_moment> sent; ///< A Fetch is under way.
+  std::optional<fetch_moment> sent; ///< Set while a Fetch is in flight.
   std::vector<log_id> asked;
   log_id first{}; ///< The next Fetch begins with this log.
   fetch_backoff pause;
@@ -50,9 +49,9 @@ struct fetcher::state {
   source_fetch_limits limits;
   std::vector<log_id> led{};
   std::map<log_id, fetch_partition> partitions{};
-  fetch_partitions wanted{}; ///< The partitions ascend by their logs.
+  fetch_partitions wanted{}; ///< Sorted by log id.
   std::map<std::int32_t, fetch_broker> brokers{};
-  std::uint64_t rate = 0; ///< The limit of this node is in bytes a second, and 0 means none.
+  std::uint64_t rate = 0; ///< This node's limit in bytes per second, or 0 for none.
   std::uint64_t rate_until_ns = 0;
   std::uint64_t trim_ns = 0;
   std::uint64_t append_bytes = 0;
@@ -201,7 +200,7 @@ void fetcher::state::trim() {
     return;
   const auto start_of = [this](const fetch_partition& part) {
     const auto start = std::min(part.cursor->floor, part.shown.progress.end);
-    // As in other topics, `--keep-for` gives way to a low disk.
+    // As in other topics, `--keep-for` is ignored when disk space is low.
     if (start <= part.cursor->start || low_disk_check_ns)
       return start;
     return std::min(start, std::max(part.cursor->blank_end,

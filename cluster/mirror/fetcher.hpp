@@ -19,8 +19,8 @@ struct fetched_log {
   log_id log{};
   std::string topic{};
   wire::mirror_progress progress{};
-  std::uint64_t complete_ns = 0; ///< The time is `progress.complete_ms` on the steady clock.
-  bool is_fetching = false;      ///< The source answers for the log, and the copy is not paused.
+  std::uint64_t complete_ns = 0; ///< `progress.complete_ms` on the steady clock.
+  bool is_fetching = false;      ///< The partition has no error other than throttling.
   std::uint64_t led_ns = 0;      ///< This node began to copy the log at this steady time.
 };
 /// The fetcher has stored a gap in the topic's row, or has stopped the topic for `error`.
@@ -41,8 +41,8 @@ class fetcher {
           source_fetch_limits limits);
   ~fetcher();
 
-  /// Opens new logs, starts fetches, and appends their responses. Waits at most `wait_ns` for an
-  /// answer. Stores gaps, and stops topics whose copy cannot go on.
+  /// Opens new logs, starts fetches, and appends their batches. Waits at most `wait_ns` for a
+  /// response. Stores gaps, and stops topics that have a fatal error.
   void step(std::uint64_t wait_ns);
   /// The owner sends the progress with target_cluster::report().
   [[nodiscard]] std::vector<fetched_log> logs() const;
@@ -55,7 +55,7 @@ class fetcher {
   std::unique_ptr<state> state_;
 };
 
-/// Returns whether a ListOffsets that came at `asked_ns` may tell the end of this log.
+/// Returns whether a ListOffsets request that arrived at `asked_ns` may get the local log end.
 [[nodiscard]] bool has_reached_source(bool is_fetching, std::uint64_t complete_ns,
                                       std::uint64_t asked_ns) noexcept;
 

@@ -1,5 +1,5 @@
-// A coordinator treats a consumer group that a link copies by these rules. The functions are pure,
-// and the simulator calls them too.
+// These rules decide when the group coordinator serves a consumer group that a link copies. The
+// functions are pure, and the simulator calls them too.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,8 @@ enum class group_access : std::uint8_t { join, commit, fetch_offsets };
 /// Returns true if a link decides when the group may run here. After a fail-over of its last topic
 /// it no longer does, so that no client waits for a lost source.
 [[nodiscard]] bool holds_group(const mirrors& table, std::string_view group);
-/// Returns true if the client gets 14. A join or commit that waits makes the group wanted.
+/// Returns true if the client gets COORDINATOR_LOAD_IN_PROGRESS. After such a join or commit, the
+/// coordinator reports the group as `wanted`, and group_task tries to move it here.
 [[nodiscard]] bool group_waits(const mirrors& table, std::string_view group,
                                const group_origin& origin, group_access access);
 /// Returns the part of group_waits() that does not search the saved offsets.

@@ -16,8 +16,8 @@ namespace lance::cluster::mirror {
 namespace {
 
 constexpr std::size_t group_release_slice = 1'000;
-/// The source refuses the offsets of a group while a transaction commits some, which takes moments.
-/// The last try takes the committed offsets, because a busy group may never have stable ones.
+/// A stable OffsetFetch fails briefly while a transaction commits offsets of the group. The last
+/// attempt does not require stable offsets, because a busy group may never have them.
 constexpr int group_release_tries = 5;
 
 wire::mirror_group_change group_release_of(std::string group) {
@@ -67,7 +67,8 @@ class group_rollback {
                  target_cluster& target)
       : link_(link), group_(group), source_(source), target_(target), tables_(target.tables()) {}
 
-  /// Returns the number of offsets that the source has got. An error without a cause is a refusal.
+  /// Returns the number of offsets committed at the source. An error with the cause `none` means
+  /// that a precondition is not met.
   call_result<std::size_t> run(const std::vector<std::string>& topics) {
     if (!wire::valid_group_name(group_))
       return refusal("this is not the name of a consumer group");

@@ -9,14 +9,14 @@
 
 namespace lance::cluster::mirror {
 
-/// Makes the groups of the link own that have offsets in these topics, whatever members they have
-/// at the source. With a source their offsets are copied once more; a fail-over has none.
+/// Marks as `own` the link's consumer groups that have offsets in these topics, even if they have
+/// members at the source. Copies their offsets a last time, unless `source` is null (a failover).
 [[nodiscard]] call_result<> release_groups(const std::string& link,
                                            std::span<const std::string> topics,
                                            source_cluster* source, target_cluster& target);
 
-/// Commits at the source what the groups have committed here. Each group gets a note, which blocks
-/// if the source's offsets of that group were left as they were, although they are outdated.
+/// Commits at the source the offsets that the groups have committed here. Returns a note for each
+/// group, with `blocks` set if its rollback has failed, so that the source may have stale offsets.
 [[nodiscard]] call_result<wire::mirror_survey> roll_back_groups(const wire::mirror_link& link,
                                                                 std::span<const std::string> groups,
                                                                 source_cluster& source,

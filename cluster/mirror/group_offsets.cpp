@@ -13,10 +13,10 @@ namespace lance::cluster::mirror {
 
 namespace {
 
-/// A target cuts its requests only between changes, so one change has to be well below their bound.
+/// A target splits requests only between changes, so one change must be well below the size limit.
 constexpr std::size_t group_change_bytes_max = wire::mirror_call_bytes_max / 4;
 
-/// The target says where a copied offset belongs. Without a log the offset is not copied.
+/// The local partition of a copied offset. Without a log the offset is not copied.
 struct group_offset_target {
   bool is_mirrored = false; ///< The link copies the topic, or is about to.
   const wire::mirror_topic* row = nullptr;
@@ -41,7 +41,7 @@ group_offset_target group_target_of(const wire::mirror_link& link, const mirror_
   return {true, &row, topic->second.id, topic->second.logs[offset.partition]};
 }
 
-// Returns the offset from which the source has other records than the log here, if there is one.
+// Returns the offset at which the local log diverges from the source's, if it does.
 std::optional<std::int64_t> group_offset_limit(const wire::mirror_topic& row,
                                                std::uint32_t partition) {
   const auto place =

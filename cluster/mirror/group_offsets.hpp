@@ -1,5 +1,5 @@
-// These functions fit the offsets that a group has at the source to the logs here, and send changes
-// of groups. The calls block as those of the target do.
+// These functions clamp a consumer group's offsets from the source to the local logs, and send the
+// changes to the group coordinators. The calls block as those of the source and the target do.
 #pragma once
 
 #include <cstdint>
@@ -21,15 +21,15 @@ struct fitted_group {
   std::string beyond_end{}; ///< A partition whose offset lies beyond the end at the source too.
   std::set<std::string> awaited{}; ///< Selected topics that cannot take their offsets yet.
   std::set<std::string> others{};  ///< Topics with offsets that the link does not copy.
-  std::uint64_t source_sum = 0;    ///< The hash covers the source's offsets in the link's topics.
-  std::uint64_t sum = 0;           ///< The hash covers `offsets` and the ids of their topics.
+  std::uint64_t source_sum = 0;    ///< Hash of the source's offsets in the link's topics.
+  std::uint64_t sum = 0;           ///< Hash of `offsets` and their topic ids.
 
   [[nodiscard]] bool is_lowered() const noexcept { return !lagging.empty(); }
   [[nodiscard]] bool reads_link() const noexcept { return !offsets.empty() || !awaited.empty(); }
 };
 
-/// Asks for the ends after the offsets were read, so a copy that is current lowers none. A log
-/// whose end is unknown counts as lagging.
+/// Clamps the offsets of each group to the local logs. The log ends are read after the offsets, so
+/// a copy without lag lowers no offset. A log whose end is unknown counts as lagging.
 [[nodiscard]] std::vector<fitted_group>
 fit_group_offsets(const wire::mirror_link& link, const mirror_tables& tables,
                   source_cluster& source, target_cluster& target,

@@ -1,11 +1,11 @@
-// The log of `__groups` stores these facts of a consumer group that a link has touched.
+// The state that `__groups` stores for a consumer group that a link has copied or moved.
 #pragma once
 
 namespace lance::cluster {
 
 struct group_origin {
   bool own = false;             ///< The group has moved here, so its clients may join and commit.
-  bool lowered = false;         ///< An offset was lowered, because its log is behind the source.
+  bool lowered = false;         ///< An offset was lowered, because the local log lags.
   bool empty_at_source = false; ///< The group had no members at the source at the last copy.
   bool copied = false;          ///< A link has copied the group at least once.
   [[nodiscard]] bool is_copy() const noexcept { return copied && !own; }

@@ -7,7 +7,7 @@ namespace lance::cluster::mirror {
 namespace {
 
 constexpr std::uint64_t standstill_ns = 1 * s_in_ns;
-/// A consumer that assigns its partitions itself is no member, and commits every 5 s by default.
+/// A consumer that uses assign() is not a group member, and commits every 5 s by default.
 constexpr std::uint64_t assigned_standstill_ns = 6 * s_in_ns;
 /// A client waits at most this time for a selected topic that cannot be created here.
 constexpr std::uint64_t awaited_topic_timeout_ns = 60 * s_in_ns;

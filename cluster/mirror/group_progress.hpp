@@ -18,7 +18,7 @@ struct group_progress {
   bool may_read_link = false;
   std::optional<std::uint64_t> wanted_ns{}; ///< A client has waited here since this time.
   std::optional<std::uint64_t> source_sum{};
-  std::uint64_t still_at_ns = 0; ///< The offsets count as standing still from this time on.
+  std::uint64_t still_at_ns = 0; ///< Time from which the offsets count as settled.
   std::uint64_t reached_ns = 0;  ///< The logs had reached all offsets at this time.
   std::optional<std::uint64_t> sent_sum{};
   std::uint64_t sent_ns = 0;
@@ -29,7 +29,7 @@ struct group_progress {
   wire::mirror_group_status remark{};
 
   void observe(const fitted_group& group, bool members, std::uint64_t now_ns) noexcept;
-  /// The offsets could not be read, so they may have moved.
+  /// Records that the offsets could not be read, so they may have changed.
   void miss(std::uint64_t now_ns) noexcept;
   /// Returns why the group must not become own yet, or an empty text.
   [[nodiscard]] std::string obstacle(const fitted_group& group, const link_stage& stage,

@@ -18,12 +18,10 @@ namespace lance::cluster::mirror {
 namespace {
 
 constexpr std::uint64_t group_round_ns = 1 * s_in_ns;
-/// A round takes this number of groups at a time and then pauses, so that waiting clients come
-/// between.
+/// A round pauses after this number of groups, so that groups with waiting clients are served.
 constexpr std::size_t group_slice_size = 2'000;
 constexpr std::uint64_t group_slice_pause_ns = 100 * ms_in_ns;
-/// The list of the source is cut at this number of groups, which is more than the logs of
-/// `__groups` usually hold.
+/// Limit of the groups in one round. It is more than the logs of `__groups` usually hold.
 constexpr std::size_t group_names_max = 1'000'000;
 /// An unchanged group is sent again at this interval, in case an operator has deleted its copy.
 constexpr std::uint64_t group_resend_ns = 60 * s_in_ns;
@@ -31,10 +29,10 @@ constexpr std::uint64_t group_resend_ns = 60 * s_in_ns;
 constexpr std::uint64_t overlooked_interval_ns = 60 * s_in_ns;
 /// Kafka deletes offsets with their topic. All its brokers know of that deletion within this time.
 constexpr std::uint64_t removal_delay_ns = 900 * ms_in_ns;
-/// A busy group is often a moment ahead of the copy, which is worth a remark only after this time.
+/// A busy group is often briefly ahead of the copy, so status reports that only after this time.
 constexpr std::uint64_t lag_remark_ns = 10 * s_in_ns;
-/// A group that cannot be copied, which status names, holds up the consumers of a new topic so
-/// long.
+/// Longest time for which a group that cannot be copied delays the consumers of a new topic. Status
+/// names that group.
 constexpr std::uint64_t new_topic_timeout_ns = 60 * s_in_ns;
 constexpr std::size_t group_notes_max = 20;
 
@@ -82,7 +80,7 @@ struct group_task::state {
   std::uint64_t round_due_ns = 0;
   std::uint64_t wanted_due_ns = 0;
   std::uint64_t overlooked_due_ns = 0;
-  std::optional<std::uint64_t> failing_ns{}; ///< New topics wait for a failing group since then.
+  std::optional<std::uint64_t> failing_ns{}; ///< Since when a failing group delays new topics.
   bool source_responds = true;
   std::int64_t complete_ms = 0;
   std::vector<wire::mirror_note> notes{};
@@ -233,7 +231,8 @@ void group_task::state::copy(const wire::mirror_link& settings,
     send(std::move(changes), read_ms);
 }
 
-// The copy may be all that is left of a topic that the source has lost, and then keeps its offsets.
+// Adds the removal of offsets that the source has deleted. If the source has lost the whole topic,
+// the copy may be all that remains of it, and keeps its offsets.
 void group_task::state::add_removals(group_progress& progress, fitted_group& group,
                                      const std::vector<wire::mirror_offset>& at_source) {
   std::set<std::pair<std::string_view, std::uint32_t>> present;
@@ -259,7 +258,7 @@ void group_task::state::add_removals(group_progress& progress, fitted_group& gro
     }
 }
 
-// Returns nothing if the coordinator has all that the source has.
+// Returns the change for the group's coordinator, or nothing if the coordinator is up to date.
 std::optional<wire::mirror_group_change>
 group_task::state::plan(const std::string& name, fitted_group group, const link_stage& stage,
                         const std::vector<wire::mirror_offset>& at_source) {
@@ -287,7 +286,7 @@ group_task::state::plan(const std::string& name, fitted_group group, const link_
   bool moves = false;
   if (progress.wanted_ns || runtime::planted(plant::mirror_idle_group_owned)) {
     auto obstacle = progress.obstacle(group, stage, now_ns);
-    // The source may have deleted the group. Only the response to a copy tells what is left here.
+    // The source may have deleted the group. Only the response to a copy lists the stale offsets.
     if (obstacle.empty() && merges && stage.has_following && at_source.empty() &&
         progress.sent_ns == 0)
       obstacle = "its offsets here have not been compared with the source yet";

@@ -22,11 +22,11 @@ class group_task {
 
   /// Carries out a round if one is due, and returns the steady time of the next one.
   std::uint64_t step();
-  /// Sets the members about groups, and adds its notes.
+  /// Sets the fields about consumer groups, and adds the task's notes.
   void describe(wire::mirror_link_facts& facts) const;
   /// Lists as many groups as fit into a report, beginning with those that need attention.
   [[nodiscard]] wire::mirror_group_list list() const;
-  /// Makes the next round compare all groups, and search for those that the link overlooks.
+  /// Makes the next round resend all groups, and search for readers that the link does not select.
   void refresh() noexcept;
 
  private:

@@ -20,9 +20,9 @@ namespace {
 
 /// A record batch counts its offsets in a signed number of 32 bits.
 constexpr std::int64_t frame_offsets_max = std::numeric_limits<std::int32_t>::max();
-/// One gap takes at most this number of blank frames, and so do the large gaps of one answer.
+/// Limit of the blank frames for one gap, and for all large gaps of one response.
 constexpr std::int64_t frames_of_gap_max = 65'536;
-/// A log's record numbers stay below 2^63, also after a long life of its own.
+/// Limit of copied offsets. It leaves room below 2^63 for the records after the fork.
 constexpr std::int64_t frame_offset_limit = std::int64_t{1} << 62;
 constexpr std::size_t frame_length_end = 12;
 constexpr std::size_t frame_version_at = 16;
@@ -47,7 +47,7 @@ bool frame_has_sequence(const wire::kafka::batch_head& head) noexcept {
   return head.producer >= 0 && head.producer_epoch >= 0 && head.first_sequence >= 0;
 }
 
-// Returns why no log can store a batch with this head, or an empty text.
+// Returns why a batch with this header is invalid, or an empty string.
 std::string_view frame_head_fault(const wire::kafka::batch_head& head) noexcept {
   if (head.base_offset < 0 || head.base_offset >= frame_offset_limit ||
       head.last_offset_delta < 0 || head.last_offset_delta >= frame_offsets_max)
@@ -63,7 +63,7 @@ std::string_view frame_head_fault(const wire::kafka::batch_head& head) noexcept 
   return {};
 }
 
-// Returns the whole batch at the front, which is empty if the response's size has cut it.
+// Returns the first batch, or an empty view if the response has only a part of it.
 call_result<byte_view> frame_next_batch(byte_view batches, std::int64_t end) {
   using wire::mirror_cause;
   if (batches.size() <= frame_version_at)
@@ -106,8 +106,8 @@ call_result<> frame_one_batch(byte_view batch, const wire::kafka::batch_head& he
     to.frames.push_back(
         {.from = from, .count = static_cast<std::uint32_t>(to.end - from), .copied = batch});
   to.has_gap = to.has_gap || has_gap || head.has_gaps();
-  // A LANCE source makes up a marker without a producer for the last offset of a gap. Its epoch is
-  // not that of the offset, and the next check of the epochs would take it for a truncation.
+  // A LANCE source synthesizes a marker without a producer for the last offset of a gap. Its leader
+  // epoch is not that of the offset, so the next epoch check would report a truncation.
   if (head.control && head.producer < 0 && !remade) {
     auto& made = to.frames.back().made;
     made.assign(batch.begin(), batch.end());
@@ -151,7 +151,8 @@ call_result<> frame_all_batches(byte_view batches, framed_batches& to) {
   }
 }
 
-// The payload's own checksum is verified already, and the batch's checksum follows from a CRC-32C.
+// Verifies the batch's CRC. The frame's checksum is verified already. If it is a CRC-32C, combining
+// the checksums avoids a second pass over the records.
 bool frame_is_intact(const storage::append_request& request, byte_view front, std::size_t bytes,
                      std::uint32_t checksum) noexcept {
   constexpr auto castagnoli = wire::checksum_kind::castagnoli;
@@ -191,7 +192,7 @@ void frame_stamp_producer(storage::append_request& request, const wire::kafka::b
     request.flags |= flag::transactional | flag::marker;
     request.producer_sequence = commits ? 1 : 0;
   } else {
-    // The producer table counts the gap in front as records of the batch.
+    // The producer table counts the gap before the batch as records of the batch.
     const std::uint64_t gap =
         runtime::planted(runtime::plant::mirror_gap_in_sequence)
             ? 0

@@ -13,7 +13,7 @@
 #include "cluster/mirror/source_cluster.hpp"
 #include "runtime/bytes.hpp"
 
-// The tasks include this header, and must not see the threads and buffers behind an appender.
+// Forward declarations keep the appender's threads and buffers out of the tasks' includes.
 namespace lance::storage {
 class appender;
 struct append_request;
@@ -23,9 +23,9 @@ struct sealed_batch;
 namespace lance::cluster::mirror {
 
 struct mirror_frame {
-  std::int64_t from = 0;   ///< The log has to end at this offset.
-  std::uint32_t count = 0; ///< The count of offsets includes the gap before the batch.
-  byte_view copied{};      ///< The payload lies in the source's response, unless `made` has it.
+  std::int64_t from = 0;   ///< Expected log end offset before the append.
+  std::uint32_t count = 0; ///< Number of offsets, including a gap before the batch.
+  byte_view copied{};      ///< View into the source's response; unused if `made` has the payload.
   std::vector<std::byte> made{};
   [[nodiscard]] byte_view payload() const noexcept {
     return made.empty() ? copied : byte_view{made};
@@ -34,16 +34,16 @@ struct mirror_frame {
 
 struct framed_batches {
   std::vector<mirror_frame> frames{};
-  std::int64_t end = 0;         ///< The log ends here after the frames.
-  std::int32_t last_epoch = -1; ///< The last batch of the source has this epoch.
+  std::int64_t end = 0;         ///< Log end offset after the frames.
+  std::int32_t last_epoch = -1; ///< The source's leader epoch of the last batch.
   bool has_gap = false;         ///< Offsets without a record lie before, between or in the batches.
-  /// The batch behind the frames is corrupt_batch, batch_too_large, old_format or bad_answer. The
-  /// cause is `truncated` if it begins below the end of a log that has records.
+  /// Why the batch after the frames was rejected: corrupt_batch, batch_too_large, old_format or
+  /// bad_answer. The cause is `truncated` if the batch straddles the log end offset.
   wire::mirror_error error{};
 };
 
-/// Frames the whole batches of a response for a log that ends at `end`, and verifies their CRCs.
-/// Ignores batches below `end`, and a cut batch at the end.
+/// Frames the complete batches of a response for a log that ends at `end`, and verifies their CRCs.
+/// Ignores batches below `end`, and a partial batch at the end.
 [[nodiscard]] framed_batches frame_batches(byte_view batches, std::int64_t end);
 /// Returns blank batches for the offsets from `from` to below `to`. Errors: bad_answer, if that
 /// takes more than 65,536 frames.

@@ -1,4 +1,4 @@
-// A node answers clients and fetchers for a mirrored topic by these rules. The actors and the
+// These rules decide how a node serves clients and fetchers of a mirrored topic. The actors and the
 // simulator call the same functions. A null row stands for a topic that was never mirrored.
 //
 // Everything here is pure.
@@ -14,7 +14,7 @@
 
 namespace lance::cluster::mirror {
 
-/// The leader of a log keeps the permit in memory. A new term begins closed.
+/// The fetcher's permission to append to a log. The leader keeps it in memory, for one term.
 class append_permit {
  public:
   /// Errors: fenced, as mirror_log_verb::open says.
@@ -40,19 +40,21 @@ enum class write_route : std::uint8_t { store, forward, wait };
 /// Returns whether a producer whose last batch begins at `last_offset` may skip sequences.
 [[nodiscard]] bool may_jump(const wire::mirror_topic* row, std::uint32_t partition,
                             std::int64_t last_offset) noexcept;
-/// Returns how many sequences a batch skips, if the table has judged it a gap and its producer may
-/// skip them. A fail-over has lost that number of the producer's acknowledged records.
+/// Returns how many sequences an out-of-order batch skips, if its producer may skip them. A
+/// failover has lost that number of the producer's acknowledged records.
 [[nodiscard]] std::optional<std::uint64_t> sequence_jump(const wire::mirror_topic* row,
                                                          std::uint32_t partition,
                                                          const storage::producer_table& producers,
                                                          const storage::producer_stamp& stamp);
-/// Returns the verdict `duplicate` if the table has judged a gap, but the batch repeats a copied
-/// one. The table counts the gap before a copied batch as its records, and so does not find it.
+/// Returns `duplicate` if a batch that seems out of order is a retry of a copied batch. The
+/// producer table misses it, because it counts an offset gap before a copied batch as that batch's
+/// records.
 [[nodiscard]] std::optional<storage::producer_judgement>
 repeated_copy(const wire::mirror_topic* row, std::uint32_t partition,
               const storage::producer_table& producers, const storage::producer_stamp& stamp);
 
-/// Returns whether ListOffsets waits for the source's end, and a Fetch beyond the end gets 78.
+/// Returns whether ListOffsets waits for the copy to catch up with the source, and a Fetch beyond
+/// the log end gets OFFSET_NOT_AVAILABLE.
 [[nodiscard]] bool end_is_the_sources(const wire::mirror_topic* row) noexcept;
 
 /// Returns the leader epoch that clients see for a term.
@@ -61,14 +63,14 @@ repeated_copy(const wire::mirror_topic* row, std::uint32_t partition,
 struct epoch_end_rule {
   enum class kind : std::uint8_t {
     by_term, ///< The log says where `in_term` ends.
-    wait,    ///< The client gets 6, and asks again.
+    wait,    ///< The client gets NOT_LEADER_OR_FOLLOWER, and retries.
     fixed,   ///< The epoch ends at `end`.
   };
   kind what = kind::by_term;
   term in_term{};
   std::int64_t end = -1;
 };
-/// Says how OffsetForLeaderEpoch is answered for an epoch that is not negative.
+/// Returns how to respond to OffsetForLeaderEpoch for an epoch that is not negative.
 [[nodiscard]] epoch_end_rule end_of_epoch(const wire::mirror_topic* row, std::uint32_t partition,
                                           std::int32_t epoch) noexcept;
 

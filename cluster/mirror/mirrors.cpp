@@ -22,7 +22,7 @@ bool offset_precedes(const wire::mirror_offset& a, const wire::mirror_offset& b)
   return std::tie(a.topic, a.group, a.partition) < std::tie(b.topic, b.group, b.partition);
 }
 
-// Returns the elements of both lists in order. Of those with one key the last one stays.
+// Returns the sorted union of both lists. Among elements with equal keys, the last added one wins.
 template <class T, class Precedes>
 std::vector<T> mirror_union(const std::vector<T>* stored, std::vector<T> added, Precedes precedes) {
   std::ranges::reverse(added);
@@ -161,7 +161,7 @@ bool mirrors::topic_deleted(std::string_view name) {
   return true;
 }
 
-// --- looking -----------------------------------------------------------------------------------
+// --- queries -----------------------------------------------------------------------------------
 
 std::vector<std::vector<std::byte>> mirrors::snapshot() const {
   std::vector<std::vector<std::byte>> entries;

@@ -27,13 +27,13 @@ struct mirror_link_kept {
   static constexpr auto kind = entry_kind::mirror_link_kept;
   static void layout(auto& self, auto& io) { io(self.row); }
 };
-/// The rows of the link's topics stay without a link, because they have the ids and the epochs.
+/// Removes a link. The rows of its topics remain, because they hold the topic ids and epoch bases.
 struct mirror_link_removed {
   std::string name{};
   static constexpr auto kind = entry_kind::mirror_link_removed;
   static void layout(auto& self, auto& io) { io(self.name); }
 };
-/// A row that leaves the steps of a recopy drops the offsets that were saved for its topic.
+/// Stores a topic's row. If that ends a recopy, the offsets saved for the topic are dropped.
 struct mirror_topic_kept {
   wire::mirror_topic row{};
   static constexpr auto kind = entry_kind::mirror_topic_kept;
@@ -65,7 +65,7 @@ struct mirror_refusal {
 };
 [[nodiscard]] mirror_refusal unknown_link(std::string_view name);
 
-/// Says how far the topics of a link have come. Deleted topics do not count.
+/// The migration state of a link's topics. Deleted topics do not count.
 struct link_stage {
   bool has_following = false; ///< A topic is not forked.
   bool has_forked = false;
@@ -86,13 +86,13 @@ class mirrors {
   [[nodiscard]] tl::expected<planned_change, mirror_refusal>
   plan_change(const wire::change_mirror_request& asked, const metadata& topics, std::int64_t now_ms,
               std::uint32_t formats) const;
-  /// Plans the source's id, the marks, the saved offsets and the rows of an update. A row with
-  /// another revision than the next, or with a transition that the design lacks, goes to `refused`.
+  /// Plans the entries for an update's source cluster id, marks, saved offsets and rows. A row is
+  /// added to `refused` if its revision is not the next one, or if its state transition is invalid.
   [[nodiscard]] tl::expected<std::vector<mirror_entry>, mirror_refusal>
   plan_update(const wire::mirror_update& asked, const metadata& topics,
               std::vector<wire::mirror_note>& refused, std::uint32_t formats) const;
 
-  /// Errors leave the table as it was: fenced (an earlier revision), throttled (a bound).
+  /// Errors leave the table unchanged: fenced (a stale revision), throttled (a limit is reached).
   result<> apply(const mirror_entry& entry);
   /// Marks the topic's row as deleted, or removes a row without a link. A row in a recopy stays as
   /// it is. Returns true if the table has changed.

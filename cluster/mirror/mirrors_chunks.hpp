@@ -8,7 +8,7 @@
 
 namespace lance::cluster::mirror {
 
-/// Cuts a list into runs of which each fits into one entry.
+/// Splits a list into chunks that each fit into one entry.
 template <class T>
 [[nodiscard]] std::vector<std::vector<T>> in_entry_chunks(const std::vector<T>& list) {
   constexpr std::size_t chunk_bytes_max = long_topic_entry_bytes_max - 1024;

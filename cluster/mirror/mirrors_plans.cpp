@@ -35,7 +35,7 @@ mirror_plan plan_new_link(const mirrors& table, wire::mirror_link row, std::int6
     row.revision = known->revision;
     row.source_cluster = known->source_cluster;
     row.created_ms = known->created_ms;
-    if (row == *known) // The client repeats a request whose answer it has missed.
+    if (row == *known) // The client retries a request whose response was lost.
       return mirrors::planned_change{};
     return plan_refused("the link " + row.name + " exists already: change it with lnc mirror set");
   }
@@ -87,7 +87,8 @@ mirror_plan plan_link_removal(const mirrors& table, const std::string& link,
   return planned;
 }
 
-// A pattern passes over rows without a topic, because it would else fail for ever after a deletion.
+// A wildcard skips rows without a topic, except for a recopy. Otherwise the command would always
+// fail after a deletion.
 tl::expected<std::set<std::string>, mirror_refusal>
 topics_selected(const mirrors& table, const wire::change_mirror_request& asked,
                 const metadata& topics) {
@@ -267,7 +268,7 @@ mirrors::plan_update(const wire::mirror_update& asked, const metadata& topics,
     entries.emplace_back(mirror_marks_changed{asked.link, std::move(some), {}});
   for (auto& some : in_entry_chunks(asked.unmarked))
     entries.emplace_back(mirror_marks_changed{asked.link, {}, std::move(some)});
-  // Offsets of a replaced task would stay for ever, or undo what its successor has saved.
+  // Offsets from a deposed leader's task would never be removed, or overwrite the new leader's.
   auto saved = asked.saved;
   std::erase_if(saved, [&](const auto& each) {
     const auto* row = find_topic(each.topic);

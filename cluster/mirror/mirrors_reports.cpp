@@ -21,8 +21,8 @@ void mirror_reports::take(const wire::mirror_report& report, const mirrors& tabl
     if (link.refused_ns.size() < refused_names_max || link.refused_ns.contains(name))
       link.refused_ns[name] = now_ns;
   link.reported_ns[report.node] = now_ns;
-  // A node that has ended may have forwarded batches that it never reported, so the search for
-  // direct writes begins again.
+  // A node that has stopped or restarted may have forwarded batches that it never reported, so the
+  // search for direct writes restarts.
   const auto silent = std::erase_if(
       link.reported_ns, [&](const auto& each) { return now_ns > each.second + away_ns; });
   const bool has_restarted = std::ranges::any_of(report.additions, [](const auto& each) {
@@ -91,7 +91,7 @@ void mirror_reports::take_topic(node_id node, const wire::mirror_topic_report& r
   from.jumped = report.jumped;
   if (known == nullptr || report.revision < heard.first_revision)
     return;
-  if (row.state == wire::mirror_state::returning) { // Its batches are no direct writes.
+  if (row.state == wire::mirror_state::returning) { // Returned batches are not direct writes.
     for (auto& [number, partition] : heard.partitions)
       partition.writes = {};
     return;
@@ -100,7 +100,7 @@ void mirror_reports::take_topic(node_id node, const wire::mirror_topic_report& r
   for (const auto& each : report.partitions) {
     if (each.partition >= known->policy.partitions)
       continue;
-    // A former leader's committed end stays true, but its successor does not know it.
+    // A former leader's high watermark stays valid, although the new leader may not know it yet.
     auto& [progress, heard_ns, writes] = heard.partitions[each.partition];
     progress.end = std::max(progress.end, each.end);
     progress.complete_ms = std::max(progress.complete_ms, each.complete_ms);

@@ -1,5 +1,5 @@
-// The leader of `__meta` joins what the nodes report about mirrors. Nothing here is stored: a new
-// leader begins with an empty object, and has all reports again within seconds.
+// The leader of `__meta` aggregates the nodes' reports about mirrors. Nothing here is persisted: a
+// new leader begins with an empty object, and receives all reports within seconds.
 //
 // The class is pure and has one owner. Times are steady.
 #pragma once
@@ -18,21 +18,21 @@ namespace lance::cluster::mirror {
 
 class mirror_reports {
  public:
-  /// A node that has been away for this time has no current tables, so it forwards nothing.
+  /// A node that is unreachable for this long has lost its metadata lease, and forwards nothing.
   static constexpr std::uint64_t away_ns = 5 * s_in_ns;
   /// A node repeats its report within five seconds while it leads the partition.
   static constexpr std::uint64_t error_lasts_ns = 15 * s_in_ns;
   static constexpr std::uint64_t refused_name_lasts_ns = 600 * s_in_ns;
   static constexpr std::size_t refused_names_max = 100;
 
-  /// The leadership began at this time.
+  /// `now_ns` is the time at which this node became the leader.
   explicit mirror_reports(std::uint64_t now_ns = 0) noexcept : began_ns_(now_ns) {}
 
   void take(const wire::mirror_report& report, const mirrors& table, const metadata& topics,
             std::uint64_t now_ns);
   /// The owner calls this function each second, and before standing_of(), for each running node.
   void node_is_up(node_id node, std::uint64_t now_ns) { up_ns_[node] = now_ns; }
-  /// Forgets what the tables lack, and names that were refused long ago or exist now.
+  /// Forgets deleted links and topics, and rejected topic names that have expired or exist now.
   void prune(const mirrors& table, const metadata& topics, std::uint64_t now_ns);
 
   /// `nodes` are all nodes of the cluster, and `holders` those with a replica of the topic.

@@ -26,14 +26,15 @@ bool is_link_address(std::string_view address) {
          std::ranges::all_of(bracketed ? host.substr(1, host.size() - 2) : host, fits);
 }
 
-// The narrow pattern is read as a name. Only a * of the wide one matches its *, so the wide pattern
-// then has all its names.
+// Returns whether `wide` matches every name that `narrow` matches. `narrow` is matched as a plain
+// name, which suffices because only a * in `wide` can match a * in it.
 bool pattern_covers(std::string_view wide, std::string_view narrow) {
   const std::string pattern{wide};
   return wire::matches_patterns({&pattern, 1}, narrow);
 }
 
-// Two patterns with a * share a name if their beginnings agree, and their ends too.
+// Returns whether a name can match both patterns. With a * in each, their prefixes and their
+// suffixes have to be compatible.
 bool patterns_meet(std::string_view one, std::string_view other) {
   constexpr auto none = std::string_view::npos;
   if (one.find('*') == none || other.find('*') == none)
@@ -44,7 +45,7 @@ bool patterns_meet(std::string_view one, std::string_view other) {
          (one.ends_with(tail(other)) || other.ends_with(tail(one)));
 }
 
-// Returns the link's patterns of groups that select names, but for those that either link excludes.
+// Returns the link's positive group patterns, except those that either link excludes entirely.
 std::vector<std::string_view> open_group_patterns(const wire::mirror_link& link,
                                                   const wire::mirror_link& other) {
   std::vector<std::string_view> open;
@@ -77,7 +78,7 @@ std::string state_text(const wire::mirror_topic& row) {
   return is_in_recopy(row) ? "being copied again" : std::string{wire::to_text(row.state)};
 }
 
-/// A verb moves a row to this state and step, unless the row is `done` or the verb does not `fit`.
+/// The state and step after a command. They apply if the command `fits` and is not `done` already.
 struct verb_effect {
   bool done = false;
   bool fits = false;

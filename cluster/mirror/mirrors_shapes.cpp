@@ -19,7 +19,7 @@ wire::topic_settings shape_settings_of(const wire::topic_settings& all) {
   return copied;
 }
 
-// The node's own retention must not hold, because it could delete what the source keeps.
+// The node's default retention must not apply, because it could delete what the source keeps.
 wire::topic_policy policy_of_shape(const wire::mirror_shape& shape) {
   wire::topic_policy policy;
   policy.partitions = shape.partitions;

@@ -1,5 +1,5 @@
-// These functions turn the shapes of an update into entries of the table of topics, and both tables
-// into what the tasks read. The functions are pure.
+// A shape is the partition count and the settings of a source's topic. These pure functions turn
+// shapes into entries of the table of topics, and build the mirror_tables that the tasks read.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +11,8 @@
 
 namespace lance::cluster::mirror {
 
-/// A local setting names nodes or groups of this cluster, or repeats another setting. No shape
-/// removes it, and a shape has only `keep.for.groups`, when the source has added a group.
+/// A local setting names nodes or groups of this cluster, or duplicates another setting. A shape
+/// never removes one. It sets only `keep.for.groups`, when the source has added a group.
 [[nodiscard]] bool is_local_setting(std::string_view name) noexcept;
 
 /// Returns the entry that creates or changes the topic, or nothing if the topic has the shape.
@@ -25,7 +25,7 @@ plan_shape(const mirrors& table, const topic_facts& facts, std::string_view link
 plan_replacement(const mirrors& table, const metadata& topics, std::string_view link,
                  std::string_view name);
 
-/// A topic lists its logs up to the first partition that has none yet.
+/// Builds the tasks' view. A topic's logs end before its first partition that is not placed yet.
 [[nodiscard]] mirror_tables mirror_tables_of(const mirrors& table, const metadata& topics,
                                              const topology& places);
 

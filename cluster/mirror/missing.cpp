@@ -12,15 +12,15 @@ namespace lance::cluster::mirror {
 namespace {
 
 constexpr std::uint32_t missing_page_bytes = 2 * MiB;
-/// A producer repeats its batches within its delivery timeout. The search for them ends here, since
-/// a producer that has died with its target never appears in the log.
+/// Limit of the search for retried batches. A producer retries within its delivery timeout, but one
+/// that was lost together with the source's site never appears in the log.
 constexpr std::uint64_t missing_search_bytes = 1024 * std::uint64_t{MiB};
 
 using missing_producer = std::pair<std::int64_t, std::int16_t>;
 
-/// After its one jump a producer's sequences have no gap, so two numbers say which ones are here.
+/// A producer's sequences beyond the fork. They are consecutive after the one permitted jump.
 struct missing_sequences {
-  std::int64_t sought = 0; ///< The page has no greater sequence of the producer.
+  std::int64_t sought = 0; ///< The producer's greatest sequence in the page.
   std::int64_t first = -1;
   std::int64_t last = -1;
 };
@@ -29,7 +29,7 @@ std::int64_t missing_last_sequence(const wire::kafka::batch_head& head) noexcept
   return std::int64_t{head.first_sequence} + head.last_offset_delta;
 }
 
-// Removes the batches that their producers have repeated here, behind the fork.
+// Removes the batches that their producers have retried here, beyond the fork.
 call_result<> drop_repeated(std::vector<fetched_batch>& batches, target_cluster& target, log_id log,
                             std::int64_t fork, const target_extent& extent) {
   std::map<missing_producer, missing_sequences> producers;
@@ -66,9 +66,9 @@ call_result<> drop_repeated(std::vector<fetched_batch>& batches, target_cluster&
   return {};
 }
 
-// Below the fork the log has each batch, so only those are missing that the fail-over has aborted.
-// Where retention or compaction has removed a batch here, the row's list of aborts decides. A list
-// that was cut at its bound proves nothing, so the batch then counts as missing.
+// Removes the batches below the fork, except those that the failover has aborted here. Where local
+// retention or compaction has removed a batch, the row's list of aborted transactions decides. If
+// that list is incomplete because of its size limit, the batch counts as missing.
 call_result<> drop_kept(std::vector<fetched_batch>& batches, target_cluster& target,
                         const wire::mirror_topic& row, std::uint32_t partition, log_id log,
                         std::int64_t fork, const target_extent& extent) {
@@ -116,7 +116,7 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
   const auto* row = tables->table.find_topic(asked.topic);
   const auto here = tables->topics.find(asked.topic);
   const source_partition at{asked.topic, asked.partition};
-  // The next two refusals have no cause, because they decide the request, and no retry cures them.
+  // The next two errors have no cause, because the request is invalid and a retry does not help.
   if (row == nullptr || row->link != asked.link.name || here == tables->topics.end() ||
       asked.partition >= here->second.logs.size())
     return failed_with(mirror_cause::none,
@@ -151,8 +151,8 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
                           .end = place.return_base < 0 ? *end : std::min(*end, place.return_base)};
   if (page.next >= page.end)
     return wire::missing_page{.next = page.end, .end = page.end};
-  // Acknowledged records may lie behind an open transaction. The page then stays below its end, so
-  // that the operator does not take the list for complete.
+  // Acknowledged records may lie beyond an open transaction. `next` then stays below `end`, which
+  // shows the operator that the list is incomplete.
   if (page.next >= *stable)
     return page;
   auto batches = read_source_batches(source, *there, asked.partition, page.next,

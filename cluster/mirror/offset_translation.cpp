@@ -100,7 +100,7 @@ source_sizes source_sizes_of(const target_batch& batch) {
   if (batch.bytes.size() < wire::kafka::batch_head_bytes)
     return sizes;
   const auto head = wire::kafka::read_batch_head(batch.bytes.data());
-  // The source makes up a marker without a producer for the last offset of a gap.
+  // The source synthesizes a marker without a producer for the last offset of a gap.
   if (head.records != batch.end - batch.from || (head.control && head.producer < 0))
     return sizes;
   sizes.has_gaps = false;

@@ -51,7 +51,8 @@ call_result<source_topic> original_topic(source_cluster& source, const std::stri
   return topic;
 }
 
-// Clients have seen the old base plus a term, and a term stays below the margin.
+// Returns an epoch base above all leader epochs that clients have seen. Local epochs were the old
+// base plus a term, and a term stays below the margin.
 call_result<std::int32_t> next_base(const wire::mirror_topic& row, const source_topic& topic) {
   if (runtime::planted(runtime::plant::mirror_recopy_old_base))
     return row.epoch_base;
@@ -108,7 +109,7 @@ call_result<std::vector<wire::mirror_offset>> offsets_of_own_groups(target_clust
     if (const auto* link = tables->table.link_of_group(each.group);
         link != nullptr && link->name == row.link)
       copied.insert(each.group);
-  // The link copies an offset again that it has copied, unless the source has lost its records.
+  // Copied offsets need no saving: the link copies them again, unless the source has lost records.
   const bool spares_copies =
       tables->formats >= runtime::migration_level && !row.is_forked() &&
       std::ranges::all_of(row.partitions, [](const auto& each) { return each.parted < 0; });
@@ -211,14 +212,14 @@ call_result<> recopy_replace(const wire::mirror_topic& row, source_cluster& sour
   return store_next_row(target, std::move(next));
 }
 
-// The offsets follow the ends of the new logs, so that no group stands above an end, and each has
-// offsets if the copy stops halfway.
+// The offsets advance with the ends of the new logs. No offset thus lies beyond a log end, and each
+// group has offsets if the copy stops halfway.
 call_result<> recopy_restore(const wire::mirror_topic& row, source_cluster& source,
                              target_cluster& target, bool gives_up) {
   const auto tables = target.tables();
   const auto here = tables->topics.find(row.name);
   if (here == tables->topics.end())
-    return {}; // The catalog creates the topic.
+    return {}; // catalog_task creates the topic.
   const auto ends = local_ends(target, row.name, here->second);
   if (!ends)
     return tl::unexpected{ends.error()};
@@ -257,7 +258,7 @@ call_result<> recopy_restore(const wire::mirror_topic& row, source_cluster& sour
   }
   auto next = row;
   next.step = wire::mirror_step::none;
-  if (row.forwards() || row.order.renumber) // The latter is the last part of a return.
+  if (row.forwards() || row.order.renumber) // With `renumber`, the recopy completes a return.
     next.state = wire::mirror_state::forwarding;
   return store_next_row(target, std::move(next));
 }

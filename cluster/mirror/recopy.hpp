@@ -15,18 +15,18 @@ namespace lance::cluster::mirror {
 /// `__meta` fails with local_failure.
 [[nodiscard]] call_result<> lift_fence(const wire::mirror_topic& row, source_cluster& source,
                                        target_cluster& target);
-/// Returns the offsets in the topic of the groups that no copy of the link keeps up to date.
+/// Returns the topic's committed offsets that the link would not copy from the source again.
 [[nodiscard]] call_result<std::vector<wire::mirror_offset>>
 offsets_of_own_groups(target_cluster& target, const wire::mirror_topic& row);
 
-/// Saves the offsets, lowered to where the logs part, and begins the step `replacing`.
+/// Saves the offsets, lowered to where the logs diverge, and begins the step `replacing`.
 [[nodiscard]] call_result<> recopy_save(const wire::mirror_topic& row, source_cluster& source,
                                         target_cluster& target);
-/// Deletes the topic, and begins the step `restoring` with the source's id and a higher base.
+/// Deletes the topic, and begins `restoring` with the source's topic id and a higher epoch base.
 [[nodiscard]] call_result<> recopy_replace(const wire::mirror_topic& row, source_cluster& source,
                                            target_cluster& target);
-/// Restores the saved offsets as far as the new logs have come. Ends the recopy when they have
-/// reached them all, or if the caller `gives_up` waiting for the source.
+/// Restores the saved offsets, clamped to the ends of the new logs. Ends the recopy when the logs
+/// have reached all offsets, or if the caller `gives_up` waiting for the source.
 [[nodiscard]] call_result<> recopy_restore(const wire::mirror_topic& row, source_cluster& source,
                                            target_cluster& target, bool gives_up);
 

@@ -17,7 +17,7 @@ void return_add_run(std::vector<offset_run>& runs, const offset_run& run) {
     runs.push_back(run);
 }
 
-// Returns false if the records do not fit the head.
+// Returns false if the records cannot be decoded, or do not match the batch header.
 template <class Visitor>
 bool visit_records(const wire::kafka::batch_head& head, byte_view batch,
                    wire::kafka::expander& expander, Visitor visit) {
@@ -105,7 +105,7 @@ call_result<returned_batch> batch_to_return(const target_batch& batch, bool renu
   head.base_offset = 0;
   head.leader_epoch = -1;
   head.append_time = false;
-  // The source may have the same batch of this producer in its tail, and would not store it again.
+  // The source may have the same batch beyond the fork, and would drop this one as a duplicate.
   if (renumber) {
     head.transactional = false;
     head.producer = -1;

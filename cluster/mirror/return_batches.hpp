@@ -1,5 +1,5 @@
-// This code turns a batch of a log into the batch that a return sends, and remembers which offsets
-// the source gave to the records.
+// This code converts a local batch into the batch that a return (a failback) produces to the
+// source, and remembers which offsets the source assigned to the records.
 //
 // Everything here is pure, and has one owner.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace lance::cluster::mirror {
 
-/// The records of a run follow each other here, and at the source too.
+/// A range of records with consecutive offsets both here and at the source.
 struct offset_run {
   std::int64_t local = 0;
   std::int64_t source = 0;
@@ -21,13 +21,13 @@ struct offset_run {
 
 class offset_translation {
  public:
-  /// A return has sent the records from `fork` on to the offsets from `base` on.
+  /// The local records from offset `fork` on have the source's offsets from `base` on.
   offset_translation(std::int64_t fork, std::int64_t base) noexcept : fork_(fork), base_(base) {}
 
   /// The runs have to ascend.
   void add(const offset_run& run);
-  /// Returns the source's offset of the first record at or behind a local offset. A group that
-  /// stands at or below the fork keeps its offset, and so also reads the source's own tail.
+  /// Returns the source's offset of the first record at or after a local offset. An offset at or
+  /// below the fork stays, so its consumer group also reads the records that only the source has.
   [[nodiscard]] std::int64_t translate(std::int64_t local) const noexcept;
   [[nodiscard]] std::size_t size() const noexcept { return runs_.size(); }
   /// Forgets the older half of the runs, except those that the ascending offsets need. A forgotten
@@ -50,13 +50,13 @@ struct returned_batch {
 /// Returns why the source cannot store the batch at the offset `expected`, or an empty text.
 [[nodiscard]] std::string_view why_renumbered(const target_batch& batch,
                                               std::int64_t expected) noexcept;
-/// Kafka refuses a batch with a broker's time, so that mark is cleared. With `renumber` the batch
-/// loses its gaps and its producer, and markers and aborted batches lose their records. Errors:
-/// local_failure, if the records cannot be read.
+/// Builds the batch to produce. Clears LogAppendTime, because Kafka rejects such a batch. With
+/// `renumber` the batch loses its gaps and its producer id, and markers and aborted batches yield
+/// no records. Errors: local_failure, if the records cannot be read.
 [[nodiscard]] call_result<returned_batch> batch_to_return(const target_batch& batch, bool renumber,
                                                           wire::kafka::expander& expander);
-/// Returns whether each record of `stored` is the one that `sent` had for its offset, when sent to
-/// `offset`. Times do not count, nor does the codec, because the source may change both.
+/// Returns whether each record of `stored` equals the record of `sent` at its offset, if `sent`
+/// begins at `offset`. Ignores timestamps and compression, because the source may change both.
 [[nodiscard]] bool has_records_of(const fetched_batch& stored, const returned_batch& sent,
                                   std::int64_t offset, wire::kafka::expander& expander);
 

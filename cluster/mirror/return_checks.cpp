@@ -11,8 +11,7 @@ namespace lance::cluster::mirror {
 
 namespace {
 
-/// A plan has to be answered within the time limit of a request, so it reads only this number of
-/// bytes.
+/// A dry run must respond within the request timeout, so its scan is limited in time and reads.
 constexpr std::uint64_t return_plan_ns = 3 * s_in_ns;
 constexpr int return_plan_reads_max = 1'024;
 
@@ -118,7 +117,7 @@ call_result<bool> return_scan::advance(target_cluster& target,
     const auto where = partition_text({topic_, partition_});
     const auto batches = target.read(logs_[partition_], next, return_read_bytes, false);
     if (!batches || batches->empty() || batches->back().end <= next) {
-      ends_.clear(); // Retention may have moved the start.
+      ends_.clear(); // Retention may have advanced the log start offset.
       return failed_with(wire::mirror_cause::local_failure, where + " cannot be read here now");
     }
     for (const auto& each : *batches) {

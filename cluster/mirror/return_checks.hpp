@@ -11,7 +11,7 @@ namespace lance::cluster::mirror {
 
 struct return_destination {
   source_topic topic{};
-  std::vector<std::int64_t> ends{}; ///< The list has the source's end for each local partition.
+  std::vector<std::int64_t> ends{}; ///< The source's log end offset for each local partition.
   std::uint64_t batch_bytes_max = 0;
   bool sets_times = false; ///< The source's topic has LogAppendTime.
 };
@@ -21,11 +21,11 @@ struct return_destination {
                                                                       const wire::mirror_topic& row,
                                                                       std::size_t partitions);
 
-/// Returns needs_renumber if the source does not end where a return with the same offsets begins.
+/// Fails with needs_renumber unless the source's own records end at the fork in each partition.
 [[nodiscard]] call_result<> validate_source_ends(const wire::mirror_topic& row,
                                                  const return_destination& destination);
 
-/// Reads the logs of a topic from their forks to their present ends, a part at a time.
+/// Validates the batches of a topic from the forks to the log ends, incrementally.
 class return_scan {
  public:
   return_scan(const wire::mirror_topic& row, std::vector<log_id> logs, bool renumber);
@@ -34,7 +34,7 @@ class return_scan {
   /// refused_by_source (a batch is too large), local_failure.
   [[nodiscard]] call_result<bool>
   advance(target_cluster& target, const return_destination& destination, std::uint64_t bytes);
-  /// Returns the offsets between the forks and the ends, once advance() has succeeded.
+  /// Returns the number of offsets beyond the forks, once advance() has succeeded.
   [[nodiscard]] std::uint64_t offsets() const noexcept { return offsets_; }
   [[nodiscard]] bool has_append_times() const noexcept { return has_append_times_; }
 

@@ -16,8 +16,8 @@ constexpr std::uint64_t return_scan_bytes = 16 * MiB;
 constexpr std::uint64_t return_poll_ns = 100 * ms_in_ns;
 /// A batch that a former leader of `__meta` has sent reaches the source within this time.
 constexpr std::uint64_t return_takeover_pause_ns = 2 * s_in_ns;
-/// Writers are held for about as long as the last pass took. A short pass is the aim, and a longer
-/// one is accepted when the passes no longer shrink.
+/// Producers pause for about as long as the last pass took. The job waits for a short pass, and
+/// accepts a long one after `return_passes_enough` passes.
 constexpr std::uint64_t return_short_pass_ns = 1 * s_in_ns;
 constexpr std::uint64_t return_long_pass_ns = 10 * s_in_ns;
 constexpr std::uint32_t return_passes_enough = 10;
@@ -27,8 +27,8 @@ wire::mirror_error open_transaction_error(const source_partition& at) {
           partition_text(at) + " has an open transaction here: stop the transactional producers"};
 }
 
-// The source's own records lie before the returned ones. A group that has not read them there goes
-// back to them, and so repeats the returned records that it has read here.
+// The records that only the source had precede the returned ones. A group that has not read them is
+// rewound to them, and so repeats the returned records that it has read here.
 call_result<> keep_unread_tails(std::vector<wire::mirror_offset>& offsets,
                                 const wire::mirror_topic& before, const wire::mirror_topic& after,
                                 source_cluster& source) {
@@ -91,7 +91,7 @@ call_result<std::uint64_t> return_job::step() {
   if (!standing)
     return tl::unexpected{standing.error()};
   auto pause = send(*standing);
-  if (!pause) { // The outcome of a batch may be unknown, and retention may have moved a start.
+  if (!pause) { // A batch's outcome may be unknown, and a log start offset may have advanced.
     needs_resume_ = true;
     goals_.clear();
   }
@@ -156,7 +156,7 @@ call_result<std::uint64_t> return_job::send(const wire::mirror_standing& standin
   return *reached ? end_pass() : std::uint64_t{0};
 }
 
-// While writers are held, the leaders confirm their ends, which are therefore final.
+// Sets the log ends for the next pass. In `holding` the logs are sealed, so these ends are final.
 call_result<> return_job::find_goals() {
   std::vector<result<wire::mirror_log_state>> sealed;
   if (row_.step == wire::mirror_step::holding) {
@@ -192,7 +192,7 @@ call_result<std::uint64_t> return_job::end_pass() {
   for (std::uint32_t at = 0; at < goals.size(); ++at)
     if (goals[at].stable < goals[at].end) {
       obstacle_ = open_transaction_error({row_.name, at});
-      // A held log takes no marker, so the transaction could not end.
+      // In `holding` the log accepts no marker, so the transaction could never end.
       if (holds)
         return tl::unexpected{obstacle_};
       return return_poll_ns;
@@ -243,7 +243,7 @@ call_result<> return_job::finish() {
   if (!destination)
     return tl::unexpected{destination.error()};
   // Equal ends do not prove equal records: the source may have been truncated and written again.
-  // The fetcher finds a later truncation by the epochs of `target`.
+  // The fetcher finds a later truncation by the leader epochs of `destination`.
   const auto partings = find_partings(source_, target_, row_, logs_);
   auto next = row_;
   for (std::uint32_t at = 0; at < logs_.size(); ++at) {
@@ -296,8 +296,8 @@ call_result<> return_job::finish() {
   return store(std::move(next));
 }
 
-// The row keeps `return_base`, so that the next return resumes. If the source's records are not the
-// returned ones, they count as its own tail from now on.
+// The row keeps `return_base`, so that the next return resumes. If the source has other records
+// than the returned ones, it is reset: all records beyond the fork then count as the source's own.
 call_result<> return_job::fail(wire::mirror_error why) {
   if (const auto standing = confirm(); !standing)
     return tl::unexpected{standing.error()};

@@ -29,7 +29,7 @@ class return_job {
   [[nodiscard]] std::uint64_t progress() const noexcept {
     return progress_ + (sender_ ? sender_->progress() : 0);
   }
-  /// Says what the job waits for, for the case that it waits too long.
+  /// Returns what the job waits for. This becomes its error if it times out.
   [[nodiscard]] const wire::mirror_error& obstacle() const noexcept { return obstacle_; }
 
  private:

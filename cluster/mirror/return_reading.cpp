@@ -11,10 +11,10 @@ namespace lance::cluster::mirror {
 
 namespace {
 
-/// A fetch ends at the source's time limit. These waits only bound a source that never ends it.
+/// A Fetch ends at the request timeout. This limit only guards against one that never completes.
 constexpr int return_fetch_waits_max = 600;
 
-// A marker ends its producer's aborted transaction, whatever the marker says.
+// Flags the batches of aborted transactions. Any marker of the producer ends such a transaction.
 void mark_aborted(std::vector<fetched_batch>& batches, std::vector<source_aborted> aborted) {
   std::ranges::sort(aborted, {}, &source_aborted::first_offset);
   auto next = aborted.begin();
@@ -43,7 +43,7 @@ call_result<std::vector<fetched_batch>> split_batches(const source_records& resp
   std::vector<fetched_batch> batches;
   auto next = response.asked.offset;
   auto left = response.batches;
-  while (left.size() > version_byte) { // An old message can be shorter than a batch's head.
+  while (left.size() > version_byte) { // A legacy message can be shorter than a batch header.
     if (left[version_byte] != std::byte{batch_version})
       return failed_with(mirror_cause::old_format, where + " has records of before Kafka 0.11");
     if (left.size() < batch_head_bytes)

@@ -30,7 +30,7 @@ inline constexpr std::uint32_t return_read_bytes = 1 * MiB;
 
 struct fetched_batch {
   wire::kafka::batch_head head{};
-  bool aborted = false; ///< Only a committed read sets this flag.
+  bool aborted = false; ///< Set only with `read_committed`.
   std::vector<std::byte> bytes{};
 };
 /// Returns the intact batches from the one that has `from`. The list is empty if the source has no
@@ -39,7 +39,7 @@ struct fetched_batch {
 read_source_batches(source_cluster& source, const source_topic& topic, std::uint32_t partition,
                     std::int64_t from, const source_fetch_limits& limits);
 
-/// Returns the head of a batch that the target has read. A batch without bytes counts as blank.
+/// Returns the header of a batch that the target has read. A batch without bytes counts as blank.
 [[nodiscard]] wire::kafka::batch_head head_of_target_batch(const target_batch& batch) noexcept;
 
 } // namespace lance::cluster::mirror

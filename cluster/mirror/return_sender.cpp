@@ -16,7 +16,7 @@ constexpr std::size_t return_runs_max = 2'000'000;
 /// row.
 constexpr std::uint64_t return_step_ns = 250 * ms_in_ns;
 constexpr int return_rounds_max = 256;
-/// A batch ends at the source's time limit. These waits only bound a source that never ends it.
+/// A Produce ends at the request timeout. This limit only guards against one that never completes.
 constexpr int return_produce_waits_max = 600;
 
 wire::mirror_cause cause_of_produce_error(std::int16_t error) noexcept {
@@ -121,8 +121,8 @@ call_result<> return_sender::fill(partition_state& one, const target_extent& goa
   return {};
 }
 
-// Passes over the queued batches that the source has already. The source's retention and
-// compaction may have removed some of their records since.
+// Skips the queued batches that the source has already. The source's retention and compaction may
+// have removed some of their records since.
 call_result<> return_sender::compare(partition_state& one) {
   const auto end = destination_.ends[one.at.partition];
   const auto start = source_.offsets({&one.at, 1}, source_position::start, 0).front();

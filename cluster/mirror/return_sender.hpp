@@ -1,9 +1,9 @@
 // A sender produces the records of one topic to the source, from the forks on. A partition has one
-// batch under way, because the source would store a later batch at the offsets of one that it has
-// refused.
+// batch in flight, because the source would store a later batch at the offsets of a rejected one.
 //
-// The source's end is the cursor. A sender that finds records behind `return_base` compares them
-// with those that it would send, so it neither doubles a record nor takes another writer's for one.
+// The source's log end offset is the cursor. A sender that finds records beyond `return_base`
+// compares them with those that it would send. It thus neither duplicates a record, nor mistakes
+// another producer's record for its own.
 //
 // One thread owns a sender, with its source and its target. The calls block for a bounded time.
 #pragma once
@@ -27,8 +27,8 @@ class return_sender {
   /// error. Errors: truncated, if the source has lost records that it had acknowledged.
   [[nodiscard]] call_result<> resume(return_destination destination);
   /// Sends or compares a bounded number of batches, and returns true when each partition has
-  /// reached its goal. Errors: still_written (the source has foreign records), needs_renumber,
-  /// refused_by_source, and those that a retry may cure.
+  /// reached its goal. Errors: still_written (another producer has written to the source),
+  /// needs_renumber, refused_by_source, and retriable ones.
   [[nodiscard]] call_result<bool> advance(const std::vector<target_extent>& goals);
 
   [[nodiscard]] std::int64_t source_end(std::uint32_t partition) const {
@@ -46,7 +46,7 @@ class return_sender {
     log_id log;
     offset_translation translation;
     std::int64_t next_read = 0;   ///< The batches below this local offset are sent or queued.
-    std::int64_t next_source = 0; ///< The first batch of the queue belongs to this offset.
+    std::int64_t next_source = 0; ///< Expected source offset of the first queued batch.
     std::deque<returned_batch> queue{};
   };
 

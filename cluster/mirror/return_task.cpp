@@ -12,7 +12,8 @@ namespace lance::cluster::mirror {
 namespace {
 
 constexpr std::uint64_t return_idle_ns = 200 * ms_in_ns;
-/// A batch whose outcome is unknown reaches the source within this pause, before its end is read.
+/// Pause before a retry reads the source's log end. A batch with an unknown outcome arrives by
+/// then.
 constexpr std::uint64_t return_retry_ns = 2 * s_in_ns;
 constexpr std::uint64_t return_restore_ns = 1 * s_in_ns;
 /// An operation fails when it has made no progress for this time.
@@ -32,7 +33,7 @@ bool has_timed_out(const wire::mirror_topic& row, std::int64_t now_ms) noexcept 
 }
 
 struct topic_return {
-  std::uint64_t revision = 0; ///< The task has begun with this revision, or its job has stored it.
+  std::uint64_t revision = 0; ///< The row's revision at the start, or the last that the job stored.
   std::uint64_t due_ns = 0;
   std::uint64_t progress = 0;
   std::uint64_t progress_ns = 0; ///< The task has last made progress at this time.
@@ -89,10 +90,11 @@ std::uint64_t return_task::state::recopy(topic_return& task, const wire::mirror_
   const bool saves = row.step == wire::mirror_step::saving;
   const auto done = saves ? recopy_save(row, source, target) : recopy_replace(row, source, target);
   if (done)
-    return return_retry_ns; // The next revision of the row is due at once.
+    return return_retry_ns; // The pause ends early when the tables have the new row.
   auto next = row;
   next.error = done.error();
-  // The topic may be deleted in the step `replacing`, and only that step keeps the saved offsets.
+  // Only `saving` can be abandoned. In `replacing` the topic may be deleted already, and leaving
+  // the recopy would drop the saved offsets.
   if (saves &&
       (has_stalled || !may_retry(done.error().cause) || has_timed_out(row, target.wall_ms())))
     next.step = wire::mirror_step::none;
@@ -142,7 +144,7 @@ std::uint64_t return_task::step() {
     }
     auto& task = known->second;
     if (task.job != nullptr && task.job->row().state != wire::mirror_state::returning) {
-      if (row->revision == task.revision) // The tables have the job's last row, of a recopy.
+      if (row->revision == task.revision) // The job's last row has started a recopy.
         own.tasks.erase(known);
       continue;
     }

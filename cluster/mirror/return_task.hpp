@@ -28,10 +28,10 @@ class return_task {
   std::unique_ptr<state> state_;
 };
 
-/// Answers mirror_question::return_plan, and changes nothing.
+/// Handles mirror_question::return_plan: the dry run of a return, which changes nothing.
 [[nodiscard]] call_result<wire::mirror_survey>
 plan_return(const wire::ask_mirror_request& asked, source_cluster& source, target_cluster& target);
-/// Answers mirror_question::missing.
+/// Handles mirror_question::missing: returns a page of the records that only the source has.
 [[nodiscard]] call_result<wire::missing_page>
 find_missing(const wire::ask_mirror_request& asked, source_cluster& source, target_cluster& target);
 

@@ -1,8 +1,8 @@
-// The tasks of a link reach its source through this interface. Its forms are a client of Kafka's
-// protocol and the simulator's model. No response is trusted: a form bounds each length, returns
-// only what was asked for, and turns everything else into the cause `bad_answer`.
+// The tasks of a link reach its source through this interface. A Kafka client and the simulator's
+// model implement it. No response is trusted: an implementation bounds each length, returns only
+// what was requested, and turns everything else into the cause `bad_answer`.
 //
-// One thread owns a source. Calls block for a bounded time, and repeat nothing that writes.
+// One thread owns a source. Calls block for a bounded time, and never retry a write.
 #pragma once
 
 #include <cstdint>
@@ -37,15 +37,15 @@ struct source_topic {
   std::string name{};
   std::string uuid{};
   std::vector<source_leader> partitions{};
-  wire::mirror_error error{}; ///< With an error the other members may be empty.
+  wire::mirror_error error{}; ///< If it is set, the other fields may be empty.
 };
 struct source_catalog {
   std::string cluster{};
-  std::vector<source_topic> topics{}; ///< The list lacks unknown and internal topics.
+  std::vector<source_topic> topics{}; ///< Without unknown and internal topics.
   std::vector<std::int32_t> brokers{};
 };
 
-/// The source routes a request for a partition by its last catalog of the topic.
+/// Requests for a partition go to the leader that the last catalog() of its topic returned.
 struct source_partition {
   std::string topic{};
   std::uint32_t partition = 0;
@@ -59,7 +59,7 @@ struct source_epoch {
   std::int32_t epoch = -1;
 };
 struct source_epoch_end {
-  /// The epoch is the source's greatest one that is not above the asked one.
+  /// The source's greatest leader epoch that is not above the requested one.
   std::int32_t epoch = -1;
   std::int64_t end = -1;
 };
@@ -71,13 +71,12 @@ struct source_aborted {
 };
 struct source_records {
   source_offset asked{};
-  std::int16_t error = 0; ///< The code is Kafka's.
+  std::int16_t error = 0; ///< Kafka's error code.
   std::int64_t start = -1;
   std::int64_t stable = -1;
   std::int64_t watermark = -1;
   std::vector<source_aborted> aborted{};
-  byte_view
-      batches{}; ///< The last batch may be cut. The bytes live until the next finish_fetches().
+  byte_view batches{}; ///< May end in a partial batch. Valid until the next finish_fetches().
 };
 struct source_fetch_limits {
   std::uint32_t wait_ms = 500;
@@ -88,14 +87,14 @@ struct source_fetch_limits {
 struct source_fetched {
   std::int32_t broker = -1;
   wire::mirror_error error{};
-  bool reconnected = false; ///< The broker had a new connection, so the epochs need a check first.
+  bool reconnected = false; ///< First response of a connection: check for truncation before use.
   std::uint32_t throttle_ms = 0;
   std::vector<source_records> partitions{};
 };
 
 struct source_produced {
   std::uint64_t cookie = 0;
-  std::int16_t error = 0; ///< The code is Kafka's. An unknown outcome has 7.
+  std::int16_t error = 0; ///< Kafka's error code; REQUEST_TIMED_OUT for an unknown outcome.
   std::int64_t offset = -1;
   std::int64_t append_time_ms = -1;
 };
@@ -109,7 +108,7 @@ struct source_producer {
 };
 struct source_transaction {
   std::string id{};
-  std::string state{}; ///< The word is Kafka's, such as `Ongoing` or `CompleteCommit`.
+  std::string state{}; ///< Kafka's name, such as `Ongoing` or `CompleteCommit`.
   std::int64_t producer = -1;
   std::int16_t epoch = -1;
   std::int32_t timeout_ms = 0;
@@ -127,8 +126,8 @@ class source_cluster {
  public:
   virtual ~source_cluster() = default;
 
-  /// Asks for these topics, or for all without any. Creates none. Errors: other_cluster, if the
-  /// link has the id of another cluster.
+  /// Sends Metadata for these topics, or for all if the list is empty. Creates no topic. Errors:
+  /// other_cluster, if the cluster id differs from the link's.
   [[nodiscard]] virtual call_result<source_catalog>
   catalog(std::span<const std::string> topics) = 0;
   /// Returns the effective settings, which include the broker's defaults.
@@ -137,24 +136,24 @@ class source_cluster {
   /// Returns the bytes of one replica of each topic, with an estimate of its remote part.
   [[nodiscard]] virtual call_results<std::uint64_t> sizes(std::span<const std::string> topics) = 0;
 
-  /// For `time` the result is the first offset at or after `time_ms`, or the watermark.
+  /// Sends ListOffsets. `time` gives the first offset at or after `time_ms`, or the high watermark.
   [[nodiscard]] virtual call_results<std::int64_t>
   offsets(std::span<const source_partition> partitions, source_position which,
           std::int64_t time_ms) = 0;
-  /// Asks OffsetForLeaderEpoch. The leader's current epoch ends at the true end of its log.
+  /// Sends OffsetForLeaderEpoch. The current epoch ends at the leader's log end offset.
   [[nodiscard]] virtual call_results<source_epoch_end>
   epoch_ends(std::span<const source_epoch> epochs) = 0;
 
-  /// Sends a Fetch to a broker that has none under way. Does not wait, not even for a connection.
-  /// The request names the leader epochs and topic ids of the last catalog.
+  /// Sends a Fetch to a broker that has none in flight. Does not wait, not even for a connection.
+  /// The request carries the leader epochs and topic ids of the last catalog().
   virtual void start_fetch(std::int32_t broker, std::span<const source_offset> from,
                            const source_fetch_limits& limits) = 0;
   /// Returns the fetches that have ended. Waits for the first one at most `wait_ns`, or until
   /// wake().
   [[nodiscard]] virtual std::vector<source_fetched> finish_fetches(std::uint64_t wait_ns) = 0;
 
-  /// Sends a batch with `acks=all`. The batches of a partition keep their order, and when one
-  /// fails for its connection, all later ones that were started fail too. Does not wait.
+  /// Sends a batch with `acks=all`, and does not wait. The batches of a partition keep their order:
+  /// when one fails with a connection error, all later ones that were started fail too.
   virtual void start_produce(std::uint64_t cookie, const source_partition& to,
                              std::vector<std::byte> batch) = 0;
   /// Waits as finish_fetches() does. Each batch that was started is returned once.
@@ -162,8 +161,8 @@ class source_cluster {
   /// Ends the present or the next wait of finish_*(). Any thread may call this function.
   virtual void wake() noexcept = 0;
 
-  /// Returns the ACLs that this broker, or any for -1, knows. Errors: no_fence, without an
-  /// authorizer.
+  /// Sends DescribeAcls to this broker, or to any broker for -1. Errors: no_fence, if the source
+  /// has no authorizer.
   [[nodiscard]] virtual call_result<std::vector<wire::acl>> acls(const wire::acl_filter& filter,
                                                                  std::int32_t broker) = 0;
   /// Returns the ACLs and rules of a LANCE as they are stored, which acls() can only approximate.
@@ -181,16 +180,16 @@ class source_cluster {
   /// Sends InitProducerId, which aborts the open transaction and fences its producer.
   [[nodiscard]] virtual call_result<> abort_transaction(const std::string& id) = 0;
 
-  /// Lists the consumer groups of all brokers, and fails if one broker does not answer.
+  /// Lists the consumer groups of all brokers, and fails if one broker does not respond.
   [[nodiscard]] virtual call_result<std::vector<std::string>> groups() = 0;
-  /// Counts the members under both of Kafka's protocols. An unknown group has none.
+  /// Counts each group's members, in the classic protocol or KIP-848's. An unknown group has none.
   [[nodiscard]] virtual call_results<std::uint32_t>
   members(std::span<const std::string> groups) = 0;
   /// Returns the committed offsets. With `stable`, a group with offsets in an open transaction
   /// fails.
   [[nodiscard]] virtual call_results<std::vector<wire::mirror_offset>>
   group_offsets(std::span<const std::string> groups, bool stable) = 0;
-  /// All offsets belong to one group, which has to be empty.
+  /// Sends OffsetCommit. All offsets belong to one consumer group, which must have no members.
   [[nodiscard]] virtual call_result<> commit(std::span<const wire::mirror_offset> offsets) = 0;
 };
 

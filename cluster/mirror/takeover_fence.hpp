@@ -26,7 +26,7 @@ class takeover_fences {
   [[nodiscard]] call_result<bool> exists(const std::string& topic);
   /// Fails as exists() does, and also if no response could prove that the fence holds.
   [[nodiscard]] call_result<> is_possible(const source_topic& topic);
-  /// These brokers check the rights of a batch and pass it to its leader, as LANCE's nodes do.
+  /// Sets the brokers that authorize a batch and forward it to its leader, as LANCE's nodes do.
   void set_forwarders(std::vector<std::int32_t> brokers) { forwarders_ = std::move(brokers); }
   /// Succeeds if each forwarder and each leader of a partition of the topic shows the fence.
   [[nodiscard]] call_result<> holds(const source_topic& topic);

@@ -16,7 +16,7 @@ namespace {
 constexpr std::int64_t recent_write_ms = 60'000;
 /// The watch takes at most half of the time-out.
 constexpr std::uint64_t direct_write_watch_ms = 15'000;
-/// The error names the producers of this number of partitions.
+/// Limit of the partitions whose producers the error names.
 constexpr std::size_t named_writers_max = 8;
 
 } // namespace
@@ -79,7 +79,7 @@ bool takeover_preparation::step(const mirror_tables& tables) {
   return true;
 }
 
-// The stable ends are read last, so one that lies below its end shows an open transaction.
+// The last stable offsets are read last, so one below its high watermark shows an open transaction.
 void takeover_preparation::read(std::vector<prepared_topic>& topics,
                                 const call_result<source_catalog>& catalog) {
   std::vector<prepared_topic*> listed;
@@ -131,7 +131,7 @@ call_result<> takeover_preparation::check(const prepared_topic& topic, takeover_
     if (row.order.abort_transactions.empty() &&
         !std::ranges::equal(topic.stable, topic.ends, std::greater_equal{})) {
       const auto open =
-          is_overdue(row, target_.wall_ms() + 1'000) // Only the error names them.
+          is_overdue(row, target_.wall_ms() + 1'000) // Only the error needs the ids.
               ? open_transactions_of(source_).value_or(std::vector<source_transaction>{})
               : std::vector<source_transaction>{};
       return tl::unexpected{open_in(open, row.name)};
@@ -190,7 +190,7 @@ call_result<> takeover_preparation::await_watch(const prepared_topic& topic, wat
   return {};
 }
 
-// The rights on a topic stay as they are at its fork, so they must be current.
+// Copies transactional ids and ACLs. A topic's ACLs freeze at its fork, so they must be current.
 void takeover_preparation::copy_state(const mirror_tables& tables,
                                       const std::vector<prepared_topic*>& ready) {
   std::vector<const source_topic*> asked;

@@ -21,8 +21,8 @@ class takeover_preparation {
                        transaction_import& imports)
       : link_(link), source_(source), target_(target), imports_(imports) {}
 
-  /// Takes each topic that prepares its cut-over on to `sealing`, fails it, or leaves it for the
-  /// next call. Returns false if there is no such topic.
+  /// Advances each topic that prepares its cut-over to `sealing`, fails its cut-over, or leaves it
+  /// for the next call. Returns false if there is no such topic.
   bool step(const mirror_tables& tables);
 
  private:
@@ -31,7 +31,7 @@ class takeover_preparation {
     std::uint64_t began_ns = 0;
     std::vector<std::int64_t> first_ends{}; ///< A direct write beyond these fails the cut-over.
     std::vector<std::int64_t> first_stable{};
-    std::vector<std::int64_t> last_ends{}; ///< The source had these when the watch ended.
+    std::vector<std::int64_t> last_ends{}; ///< The source's high watermarks when the watch ended.
   };
   struct prepared_topic {
     const wire::mirror_topic* row = nullptr;

@@ -35,8 +35,8 @@ call_result<wire::mirror_topic> own_row(wire::mirror_topic own,
   own.partitions.resize(sealed.size());
   own.aborted.clear();
   own.aborted_count = 0;
-  // The base rises only with the fork, at which all earlier epochs end. Before it, a consumer of
-  // the copy could not tell its own epoch from one of the source, and would wait.
+  // The epoch base rises only at the fork, where all earlier epochs end. If it rose sooner, the
+  // epoch of a local consumer would look like one of the source, and the consumer would wait.
   if (const auto passed = std::exchange(own.source_epoch, 0); passed > 0) {
     const bool is_first_copy = own.first_epoch_base == own.epoch_base;
     own.epoch_base = std::max(own.epoch_base, passed) + wire::mirror_epoch_margin;
@@ -158,7 +158,7 @@ void takeover_round::look(std::vector<takeover_topic>& topics) {
     return topic.row.step == mirror_step::draining ||
            (topic.row.step == mirror_step::stopping && topic.sealed);
   });
-  // `fences_` keeps the responses of the brokers, by which drain() and stop() then decide.
+  // `fences_` caches the brokers' responses, which drain() and stop() then use.
   for (const auto* topic : settling)
     if (checks_fence(topic->row))
       (void)fences_.holds(**topic->there);
@@ -438,7 +438,7 @@ void takeover_round::copy_all_shapes(std::vector<takeover_topic>& topics) {
       topic.memory->has_shape = true;
 }
 
-// A topic stays in `undoing` until the source has answered, because its producers fail there.
+// A topic stays in `undoing` until the source has lifted the fence, which fails its producers.
 void takeover_round::undo(const std::vector<takeover_topic>& topics) {
   std::vector<std::string> fenced;
   for (const auto& topic : topics)

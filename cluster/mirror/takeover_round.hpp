@@ -16,12 +16,12 @@
 
 namespace lance::cluster::mirror {
 
-/// The task remembers these facts between the rounds of one order. A successor finds them again.
+/// A topic's state between the rounds of one cut-over. A new leader of `__meta` rebuilds it.
 struct takeover_memory {
   std::int64_t ordered_ms = 0;
   std::vector<std::int64_t> ends{}; ///< The source has had these ends since `ends_ns`.
   std::uint64_t ends_ns = 0;
-  std::optional<source_sequences> sequences{}; ///< The sample is from when the ends first moved.
+  std::optional<source_sequences> sequences{}; ///< Sampled when the ends first changed.
   bool has_shape = false;
 };
 
@@ -30,7 +30,7 @@ struct takeover_topic {
   bool nodes_know = false;
   takeover_memory* memory = nullptr;
 
-  // A round fills the remaining members for all topics together, as far as the step needs them.
+  // A round fills the remaining fields for all topics together, as far as the step needs them.
   call_result<const source_topic*> there{};
   call_result<wire::mirror_topic> sealed{}; ///< The row has its forks, and the state `own`.
   call_result<std::vector<std::int64_t>> ends{};
@@ -84,7 +84,7 @@ class takeover_round {
   std::vector<const takeover_topic*> drained_;
   std::vector<wire::mirror_topic> owned_;
   std::vector<std::string> fenced_;
-  std::uint64_t looked_ns_ = 0; ///< The source's ends were asked for after these times.
+  std::uint64_t looked_ns_ = 0; ///< Time just before the source's log ends were read.
   std::int64_t looked_ms_ = 0;
   bool has_advanced_ = false;
 };

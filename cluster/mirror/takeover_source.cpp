@@ -18,7 +18,7 @@ std::vector<source_partition> partitions_of(const source_topic& topic) {
   return all;
 }
 
-// Divides the responses for all partitions by their topics. A topic gets its first failure.
+// Groups the results of all partitions by topic. A topic gets its first failure.
 offsets_by_topic by_topic(source_topics topics, const call_results<std::int64_t>& responses) {
   offsets_by_topic all(topics.size());
   std::size_t next = 0;
@@ -47,7 +47,7 @@ call_result<> is_settled(const std::string& topic, const std::vector<std::int64_
   return {};
 }
 
-// The list leaves room in an error for the sentence around it.
+// Joins the names, and shortens the list so that it fits into an error message.
 std::string name_list(const std::vector<std::string>& names) {
   constexpr std::size_t bytes_max = 600;
   std::string list;
@@ -221,7 +221,7 @@ bool is_fatal(wire::mirror_cause cause) noexcept {
          cause == mirror_cause::not_listed || cause == mirror_cause::old_format;
 }
 
-// The remedy of `old_format` is about batches, and not about the requests of an old Kafka.
+// The remedy for `old_format` is about old message formats, and not about missing Kafka APIs.
 wire::mirror_error cutover_error(wire::mirror_error why) {
   if (why.cause == wire::mirror_cause::old_format)
     why.cause = wire::mirror_cause::refused_by_source;

@@ -1,5 +1,5 @@
-// A take-over asks the source these requests. The source needs a catalog of the topics
-// first, and the calls block as its own do.
+// These functions query the source for a cut-over. The caller first calls source.catalog() for the
+// topics. The calls block as those of the source do.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ using offsets_by_topic = call_results<std::vector<std::int64_t>>;
 
 /// The key is a producer id and a partition, and the value the last sequence.
 using source_sequences = std::map<std::pair<std::int64_t, std::uint32_t>, std::int32_t>;
-/// Leaves out the partitions that do not answer.
+/// Sends DescribeProducers for the topic, and omits the partitions that fail.
 [[nodiscard]] source_sequences source_sequences_of(source_cluster& source,
                                                    const source_topic& topic);
 /// Returns the error `still_written`, which names the producers whose sequences differ.
@@ -53,19 +53,18 @@ open_transactions_of(source_cluster& source);
 [[nodiscard]] std::vector<wire::imported_transaction>
 imports_of(const std::vector<source_transaction>& transactions);
 
-/// A LANCE behind one address tells no leader epochs, since each connection may reach another node.
-/// The ends of such a topic are its high watermarks, and no response shows that all nodes have a
-/// fence.
+/// A LANCE behind one address reports no leader epochs, since each connection may reach another
+/// node. High watermarks then stand for log ends, and no response proves that all nodes are fenced.
 [[nodiscard]] bool lacks_epochs(const source_topic& topic) noexcept;
 
-/// Both return the error of a cut-over that times out in this state.
+/// Both functions say what a cut-over waits for. This becomes its error if it times out.
 [[nodiscard]] tl::unexpected<wire::mirror_error> waiting_for(const std::string& detail);
 [[nodiscard]] tl::unexpected<wire::mirror_error>
 lagging_copy(std::size_t partition, std::int64_t end, std::int64_t source_end);
 [[nodiscard]] bool is_overdue(const wire::mirror_topic& row, std::int64_t now_ms) noexcept;
-/// Waiting does not cure these causes, so a cut-over fails at once.
+/// Returns true for a cause that is not retriable, so that a cut-over fails at once.
 [[nodiscard]] bool is_fatal(wire::mirror_cause cause) noexcept;
-/// Returns the error as the row of a failed cut-over has it.
+/// Returns the error to store in the row of a failed cut-over.
 [[nodiscard]] wire::mirror_error cutover_error(wire::mirror_error why);
 
 } // namespace lance::cluster::mirror

@@ -13,7 +13,7 @@ namespace lance::cluster::mirror {
 namespace {
 
 constexpr std::uint64_t takeover_round_ns = 100 * ms_in_ns;
-/// The next round follows a change of rows after this time, in which the tables get the rows.
+/// Pause after a round that has changed rows, in which the local tables apply them.
 constexpr std::uint64_t takeover_next_ns = 10 * ms_in_ns;
 constexpr std::uint64_t takeover_preparation_ns = 250 * ms_in_ns;
 constexpr std::uint64_t takeover_stuck_ns = 3 * s_in_ns;
@@ -57,7 +57,7 @@ struct takeover_task::state {
   void fence_own(std::vector<takeover_topic> topics);
 };
 
-// Keeps the topics whose rows are the newest ones, so that old tables cause no call to the source.
+// Keeps the topics whose rows are current, so that stale tables cause no call to the source.
 void takeover_task::state::confirm(std::vector<takeover_topic>& topics) {
   if (topics.empty())
     return;
@@ -91,7 +91,8 @@ bool takeover_task::state::cut_over(const mirror_tables& tables,
   return round.has_advanced();
 }
 
-// An undo or a return may have lifted a fence just before this task created it.
+// Marks a new fence as doubtful if its row has changed. An undo or a return may have lifted the
+// fence just before this task created it.
 void takeover_task::state::note_fences(std::vector<takeover_topic> topics) {
   for (const auto& topic : topics) {
     fenced.insert(topic.row.name);
@@ -174,9 +175,9 @@ void takeover_task::state::watch(const mirror_tables& tables) {
   fence_own(std::move(listed));
 }
 
-// A source that returns after a fail-over gets its fence here. So does one whose fence is gone: a
-// replaced leader of `__meta` may have lifted it after the next cut-over, since no source can
-// refuse that request.
+// Fences a source that has recovered after a failover, or whose fence is missing. A deposed leader
+// of `__meta` may lift the fence of a later cut-over, because the source cannot reject its delayed
+// request.
 void takeover_task::state::fence_own(std::vector<takeover_topic> topics) {
   takeover_fences fences{source};
   std::erase_if(topics, [&](const takeover_topic& topic) {
@@ -233,7 +234,7 @@ std::uint64_t takeover_task::step() {
   if (the.part == takeover_part::failovers)
     return next_round(false);
   if (auto topics = sealing(false); !topics.empty()) {
-    // Producers wait for these topics, so only a cut-over that is stuck shares the thread.
+    // Producers are paused for these topics, so other topics are prepared only if these are stuck.
     const bool has_advanced = the.cut_over(*tables, std::move(topics));
     if (has_advanced || the.advanced_ns == 0)
       the.advanced_ns = the.target.steady_ns();

@@ -1,7 +1,7 @@
-// The task takes each topic of a link that is `sealing` through its steps, and watches the source
-// of own topics: it counts the offsets beyond the forks, and fences a source that returns after a
-// fail-over or has lost its fence. The task runs on the leader of `__meta`, and the rows have all
-// that a successor needs.
+// The task prepares the cut-overs of a link, and takes each `sealing` topic through its steps. It
+// also watches the source of own topics: it counts the offsets beyond the forks, and fences a
+// source that recovers after a failover or has lost its fence. The task runs on the leader of
+// `__meta`, and a new leader resumes from the rows.
 //
 // The class decides, and acts only through its source and its target, which outlive it. One thread
 // owns all three.

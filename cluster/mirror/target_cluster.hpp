@@ -1,5 +1,5 @@
-// The tasks of a link reach their own cluster through this interface. Its forms are a connection
-// to the node itself and the simulator's nodes.
+// The tasks of a link reach their own cluster through this interface. One implementation connects
+// to the local node, and the other uses the simulator's nodes.
 //
 // One thread owns a target. Calls block for a bounded time. A call that fails may have taken
 // effect.
@@ -22,13 +22,13 @@ namespace lance::cluster::mirror {
 
 struct mirrored_topic {
   topic_id id{};
-  std::vector<log_id> logs{};      ///< The logs are in the order of the partitions.
-  wire::topic_settings settings{}; ///< The last mirror_shape has set these settings.
+  std::vector<log_id> logs{};      ///< Indexed by partition.
+  wire::topic_settings settings{}; ///< The settings that were last copied from the source.
   std::uint32_t replicas = 1;
   std::vector<std::string> kept_groups{}; ///< The groups of `--keep-for`.
 };
 
-/// One node has applied these tables, which may be outdated and never change.
+/// An immutable snapshot of the metadata that one node has applied. It may be stale.
 struct mirror_tables {
   mirrors table{};
   /// The map has each topic that exists and has a row.
@@ -49,16 +49,15 @@ struct target_appended {
   result<> outcome{};   ///< Success means committed. After an error the log's end is unknown.
 };
 
-/// The log has stored this batch at these offsets, which include a gap before the batch.
+/// A batch of a local log. The range from `from` to below `end` includes a gap before the batch.
 struct target_batch {
   std::int64_t from = 0;
   std::int64_t end = 0;
   bool aborted = false;
-  bool record_batch = true; ///< Otherwise the target has converted records of LWP into `bytes`.
-  /// The record batch has its base offset. Its leader epoch is the stored one, so that of a copied
-  /// batch is the source's.
+  bool record_batch = true; ///< False if `bytes` was converted from LWP's records.
+  /// The record batch, with its base offset set. A copied batch has the source's leader epoch.
   std::vector<std::byte> bytes{};
-  std::int64_t appended_ms = 0; ///< The leader appended the batch at this time, if it is not 0.
+  std::int64_t appended_ms = 0; ///< Time of the local append, or 0 if it is unknown.
 };
 struct target_place {
   log_id log{};
@@ -100,22 +99,22 @@ class target_cluster {
   /// Lists all topics of this cluster, also those that are not mirrored.
   [[nodiscard]] virtual call_result<std::vector<std::string>> topic_names() = 0;
 
-  /// Sends the requests without waiting for each other's responses.
+  /// Pipelines the requests, and returns their responses in order.
   [[nodiscard]] virtual std::vector<result<wire::mirror_log_state>>
   ask_logs(std::span<const wire::mirror_log_request> requests) = 0;
-  /// Sends or copies the frames, and does not wait for their commit.
+  /// Sends or buffers the frames, and does not wait for their commit.
   virtual void append(log_id log, std::span<const mirror_frame> frames) = 0;
   /// Returns one element for each append() that has ended, in the order of each log. Waits for the
   /// first one at most `wait_ns`.
   [[nodiscard]] virtual std::vector<target_appended> appended(std::uint64_t wait_ns) = 0;
   [[nodiscard]] virtual std::vector<result<target_extent>>
   extents(std::span<const log_id> logs) = 0;
-  /// Reads about `bytes` from the batch that has `offset`, with markers and aborted batches. With
-  /// `stable` the read ends at the stable end, and only then `aborted` is set.
+  /// Reads about `bytes` from the batch that contains `offset`, with markers and aborted batches.
+  /// With `stable` the read ends at the last stable offset, and only then `aborted` is set.
   [[nodiscard]] virtual call_result<std::vector<target_batch>>
   read(log_id log, std::int64_t offset, std::uint32_t bytes, bool stable) = 0;
-  /// Returns for each place a list that begins as that of an uncommitted read() does. A real target
-  /// asks for many logs in one request, and keeps only the head of each first batch.
+  /// Returns for each position at least the header of the first batch of an uncommitted read(). The
+  /// real target reads many logs in one request, and keeps only these headers.
   [[nodiscard]] virtual call_results<std::vector<target_batch>>
   read_heads(std::span<const target_place> places) {
     call_results<std::vector<target_batch>> all;
@@ -125,8 +124,8 @@ class target_cluster {
     return all;
   }
 
-  /// Sends each change to its group's coordinator, asks every other coordinator for its wanted
-  /// groups, and joins the responses.
+  /// Sends each change to its group's coordinator, asks all coordinators for the groups whose
+  /// clients wait here, and merges the responses.
   [[nodiscard]] virtual call_result<wire::mirror_groups_state>
   change_groups(const std::string& link, std::span<const wire::mirror_group_change> changes) = 0;
   /// Returns the offsets of all groups in this topic.
@@ -155,13 +154,14 @@ class target_cluster {
           *all, [&](const auto& each) { return !std::ranges::binary_search(groups, each.group); });
     return all;
   }
-  /// Shortens long ids, and returns when all are stored.
+  /// Imports transactional ids, shortening long ones, and returns when all are stored.
   [[nodiscard]] virtual call_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) = 0;
 
   /// Returns the stored ACLs and rules.
   [[nodiscard]] virtual call_result<std::vector<grant>> grants() = 0;
-  /// No client has a right during the change that it has neither before nor after it.
+  /// Adds and removes grants. Meanwhile no client gains a permission that it has neither before nor
+  /// after the change.
   [[nodiscard]] virtual call_result<> change_grants(std::span<const grant> added,
                                                     std::span<const grant> removed) = 0;
 };

@@ -15,7 +15,8 @@ std::string_view without_last_number(std::string_view id) noexcept {
   return id.substr(0, id.find_last_not_of("0123456789") + 1);
 }
 
-// Kafka before 2.8 does not describe its producers either, so only the batches can tell.
+// Returns true if a partition's last batch is transactional. This is the only evidence of
+// transactions for Kafka before 2.8, which also lacks DescribeProducers.
 bool ends_with_transaction(const std::string& topic, target_cluster& target) {
   const auto tables = target.tables();
   const auto here = tables->topics.find(topic);
@@ -41,7 +42,7 @@ void keep_recent_transactions(std::vector<source_transaction>& listed,
   std::ranges::sort(listed, std::greater{}, [](const source_transaction& each) {
     return std::tuple{without_last_number(each.id), each.id.size(), std::string_view{each.id}};
   });
-  // Each element is a rank, of which a lower one is better, and a place in the list.
+  // Pairs of a rank (lower is better) and an index into `listed`.
   std::vector<std::pair<std::int64_t, std::size_t>> by_number;
   std::vector<std::pair<std::int64_t, std::size_t>> by_write;
   by_number.reserve(listed.size());

@@ -15,12 +15,13 @@
 
 namespace lance::cluster::mirror {
 
-/// A node of 256 MiB has room for about five times as many.
+/// A node with 256 MiB of memory holds about five times as many transactional ids.
 inline constexpr std::size_t imported_ids_max = 2'000;
 
-/// Kafka remembers for a week the id that Flink takes for each subtask and checkpoint. Of more than
-/// imported_ids_max ids, this function keeps so many of those that have last written to the topics.
-/// It keeps as many more of the highest ids among those that differ only in their last number.
+/// Reduces a list of more than imported_ids_max ids. Flink uses a transactional id for each subtask
+/// and checkpoint, and Kafka keeps it for a week. Two sets of up to imported_ids_max ids remain:
+/// those that wrote to the topics most recently, and those with the highest numeric suffixes among
+/// ids with the same prefix.
 void keep_recent_transactions(std::vector<source_transaction>& listed,
                               const std::map<std::int64_t, std::int64_t>& last_write_ms);
 

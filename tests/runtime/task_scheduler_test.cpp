@@ -69,7 +69,7 @@ TEST_CASE("an event keeps one notification for a task that does not wait yet") {
   CHECK(notes == "nt");
   rig.pass(0);
   CHECK(notes == "ntn");
-  event.reset(); // The waiting course may be destroyed after its event.
+  event.reset(); // The waiting task may be destroyed after its event.
 }
 
 TEST_CASE("a group of tasks runs a bounded number at once") {
