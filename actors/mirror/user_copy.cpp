@@ -374,10 +374,11 @@ copy_users(const wire::mirror_link& link, const source_means& means,
       return own_users_failed(grants.error());
     weigh_by_rights(plan, *grants, target.tables()->table, link.name);
   }
+  const auto keys_marks = keys_marks_by_user(tables->table, link.name);
   if (std::ranges::any_of(target.tables()->table.topics(), [](const auto& each) {
         return each.second->is_forked() && !each.second->deleted;
       }))
-    spare_local_changes(plan, *at_source, keys_marks_by_user(tables->table, link.name));
+    spare_local_changes(plan, *at_source, keys_marks);
   if (plan.steps.empty())
     return std::move(plan.notes);
 
@@ -386,6 +387,10 @@ copy_users(const wire::mirror_link& link, const source_means& means,
   for (const auto& step : plan.steps)
     if (step.creates)
       before.marked.push_back(step.mark);
+    // A token is revoked before it is replaced. A failure in between is not a local removal.
+    else if (step.mark.kind == wire::mirror_mark_kind::token && !step.removes &&
+             keys_marks.contains(step.mark.key))
+      before.unmarked.push_back(keys_marks.at(step.mark.key));
   if (const auto updated = target.update(before); !updated)
     return tl::unexpected{updated.error()};
   for (const auto& step : plan.steps) {

@@ -131,6 +131,17 @@ bool may_follow_sealing(const wire::mirror_topic& before, const wire::mirror_top
          (after.state == before.earlier || after.state == state::stopped);
 }
 
+// After a recopy `parted` only truncates the consumers that were running. Once they have had time
+// for that, it must not rewind groups in another recopy.
+bool has_outdated_partings(const wire::mirror_topic& row, std::int64_t now_ms) noexcept {
+  constexpr std::int64_t truncation_ms = 600'000;
+  const bool matches_source = row.state == wire::mirror_state::following ||
+                              row.state == wire::mirror_state::forwarding ||
+                              row.error.cause == wire::mirror_cause::compaction_overtook;
+  return matches_source && row.step == wire::mirror_step::none &&
+         now_ms - truncation_ms > row.ordered_ms;
+}
+
 } // namespace
 
 bool is_in_recopy(const wire::mirror_topic& row) noexcept {
@@ -198,6 +209,9 @@ row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request&
   next.step = effect.step;
   next.deleted = false;
   next.ordered_ms = now_ms;
+  if (has_outdated_partings(row, now_ms))
+    for (auto& each : next.partitions)
+      each.parted = -1;
   if (recopies)
     next.earlier = row.forwards() ? wire::mirror_state::forwarding : wire::mirror_state::stopped;
   else if (row.state != wire::mirror_state::sealing)

@@ -71,7 +71,7 @@ void transaction_import::find_producers(source_topics topics, source_cluster& so
   constexpr std::size_t partitions_at_once = 8;
   std::vector<source_partition> partitions;
   for (const auto* topic : topics)
-    if (searched_.insert(topic->name).second)
+    if (!searched_.contains(topic->name))
       for (std::uint32_t at = 0; at < topic->partitions.size(); ++at)
         partitions.push_back({topic->name, at});
   for (std::span<const source_partition> left{partitions}; !left.empty();) {
@@ -88,6 +88,8 @@ void transaction_import::find_producers(source_topics topics, source_cluster& so
           transactional_.insert(some[at].topic);
       }
   }
+  for (const auto* topic : topics)
+    searched_.insert(topic->name);
 }
 
 call_result<> transaction_import::run(source_topics topics, source_cluster& source,
