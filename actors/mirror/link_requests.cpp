@@ -85,7 +85,7 @@ void link_requests::refuse(const reply_address& to, errc code, const std::string
 void link_requests::ask(const reply_address& from, wire::ask_mirror_request asked) {
   auto& some = asked.question == wire::mirror_question::has_topic ? of_clients_ : of_operators_;
   if (some.waiting.size() >= requests_waiting_max)
-    return refuse(from, errc::throttled, "too many questions wait for a source; try again");
+    return refuse(from, errc::throttled, "too many requests wait for a source; try again");
   some.waiting.push_back({from, std::move(asked), client::deadline::now_ns()});
   advance(some);
 }
@@ -101,7 +101,7 @@ void link_requests::advance(queue& some) {
     const auto what = std::move(some.waiting.front());
     some.waiting.pop_front();
     if (client::deadline::now_ns() - what.since_ns > request_wait_ns) {
-      refuse(what.from, errc::throttled, "earlier questions wait for a source; try again");
+      refuse(what.from, errc::throttled, "earlier requests wait for a source; try again");
       continue;
     }
     try {

@@ -126,24 +126,24 @@ std::int64_t local_target::wall_ms() const noexcept {
 // -- requests ----------------------------------------------------------------------------------
 
 client::outcome<> local_target::connect() {
-  if (line_ != nullptr && !line_->stale())
+  if (connection_ != nullptr && !line_->stale())
     return {};
-  line_.reset();
+  connection_.reset();
   auto made = connector_.connect(client::deadline::after(options_.connect_timeout));
   if (!made)
     return tl::unexpected{made.error()};
-  line_ = std::move(*made);
+  connection_ = std::move(*made);
   return {};
 }
 
 client::outcome<byte_view> local_target::call(wire::command code, byte_view payload) {
   if (auto ready = connect(); !ready)
     return tl::unexpected{ready.error()};
-  const auto reply = line_->call(wire::control_header(code), payload,
-                                 client::deadline::after(options_.request_timeout));
+  const auto reply = connection_->call(wire::control_header(code), payload,
+                                       client::deadline::after(options_.request_timeout));
   if (reply)
     return payload_of_reply(*reply);
-  line_.reset();
+  connection_.reset();
   return tl::unexpected{reply.error()};
 }
 
@@ -158,15 +158,15 @@ void local_target::call_all(wire::command code, std::size_t count,
   while (ready && taken < count) {
     const auto until = client::deadline::after(options_.request_timeout);
     if (posted < count && posted - taken < in_flight_max) {
-      ready = line_->post(wire::control_header(code), payload_of(posted++), until);
-    } else if (const auto reply = line_->receive(until)) {
+      ready = connection_->post(wire::control_header(code), payload_of(posted++), until);
+    } else if (const auto reply = connection_->receive(until)) {
       take(taken++, payload_of_reply(*reply));
     } else {
       ready = tl::unexpected{reply.error()};
     }
   }
   if (!ready)
-    line_.reset();
+    connection_.reset();
   for (; taken < count; ++taken)
     take(taken, tl::unexpected{ready.error()});
 }

@@ -91,7 +91,7 @@ class local_target final : public cluster::mirror::target_cluster {
   client::connection_options options_;
   client::admin admin_;
   client::connector connector_;
-  std::unique_ptr<client::channel> line_;
+  std::unique_ptr<client::channel> connection_;
   local_target_appends appends_;
 };
 

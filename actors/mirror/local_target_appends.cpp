@@ -16,10 +16,10 @@ void local_target_appends::append(log_id log,
   if (to.channel != nullptr && to.open.empty() && to.channel->stale())
     to.channel.reset();
   if (to.open.empty())
-    to.silent_until = deadline::after(patience_);
+    to.silent_until = deadline::after(timeout_);
   to.open.push_back({{.log = log, .end = frames.back().from + frames.back().count}, frames.size()});
   if (to.channel == nullptr) {
-    auto made = connector_.connect(deadline::after(patience_));
+    auto made = connector_.connect(deadline::after(timeout_));
     if (!made)
       return fail(to, made.error().code);
     to.channel = std::move(*made);
@@ -74,7 +74,7 @@ void local_target_appends::receive(line& from) {
         fail(from, errc::timed_out);
       return;
     }
-    from.silent_until = deadline::after(patience_);
+    from.silent_until = deadline::after(timeout_);
     auto& oldest = from.open.front();
     if ((*reply)->kind() != wire::frame_kind::ack && oldest.result.outcome)
       oldest.result.outcome = lance::fail((*reply)->is(wire::command::error_response)

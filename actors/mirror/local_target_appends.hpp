@@ -18,7 +18,7 @@ namespace lance::actors::mirror {
 class local_target_appends {
  public:
   explicit local_target_appends(const client::connection_options& options)
-      : connector_(options), patience_(options.request_timeout) {}
+      : connector_(options), timeout_(options.request_timeout) {}
 
   /// Buffers small frames until appended() is called. Blocks while the node applies backpressure.
   void append(log_id log, std::span<const cluster::mirror::mirror_frame> frames);
@@ -42,7 +42,7 @@ class local_target_appends {
   void fail(line& broken, errc code);
 
   client::connector connector_;
-  std::chrono::milliseconds patience_;
+  std::chrono::milliseconds timeout_;
   /// Replies of one connection come in order, so a log that waits for its followers delays the
   /// others there. Several connections also spread the work over the network lanes.
   std::array<line, 4> lines_;

@@ -51,7 +51,7 @@ caf::behavior mirror_actor::make_behavior() {
         view_.set(std::move(what));
         settle();
       },
-      [this](const control_request& request) { take_question(request); },
+      [this](const control_request& request) { take_request(request); },
       [this](const mirror_threads_changed&) { settle(); },
       [this](const stop_mirrors& what) {
         is_stopping_ = true;
@@ -132,12 +132,12 @@ void mirror_actor::run_links() {
   }
 }
 
-void mirror_actor::take_question(const control_request& request) {
+void mirror_actor::take_request(const control_request& request) {
   using wire::mirror_question;
   const auto& from = request.from;
   auto asked = wire::decode_ask_mirror(request.payload);
   if (!asked)
-    return requests_->refuse(from, asked.error().code, "the question cannot be decoded");
+    return requests_->refuse(from, asked.error().code, "the request cannot be decoded");
   if (is_stopping_)
     return requests_->refuse(from, errc::forward_failed, "the node is stopping; try again");
   if (asked->question == mirror_question::survey) {

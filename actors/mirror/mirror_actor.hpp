@@ -38,7 +38,7 @@ class mirror_actor final : public caf::event_based_actor {
  private:
   void settle();
   void run_links();
-  void take_question(const control_request& request);
+  void take_request(const control_request& request);
 
   mirror_metrics& metrics_;
   link_view view_;

@@ -338,12 +338,12 @@ coordinators::group_offsets(std::span<const std::string> names, bool stable) {
     return asked;
   };
   std::size_t bytes = 0;
-  using told_group = protocol::offset_fetch_response::offset_fetch_response_group;
+  using fetched_group = protocol::offset_fetch_response::offset_fetch_response_group;
   const auto read = [&](const share& part, const protocol::offset_fetch_response& response) {
     if (const auto first = part.places.front(); part.asked->version < batched.oldest)
       results[first] = offsets_in(names[first], response.error_code, response.topics, bytes);
-    match_keys(part, names, response.groups, &told_group::group_id,
-               [&](std::size_t place, const told_group& each) {
+    match_keys(part, names, response.groups, &fetched_group::group_id,
+               [&](std::size_t place, const fetched_group& each) {
                  results[place] = offsets_in(names[place], each.error_code, each.topics, bytes);
                });
   };

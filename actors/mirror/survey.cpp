@@ -123,7 +123,7 @@ class surveyor {
       found_.topics.push_back({topic.name, static_cast<std::uint32_t>(topic.partitions.size())});
     }
     if (lacks_epochs)
-      remark("source", "the source tells no leader epochs, as a LANCE behind one address does, so "
+      remark("source", "the source sends no leader epochs, as a LANCE behind one address does, so "
                        "a cut-over needs stopped producers and --fence none");
     if (names_.empty() && refused_.empty())
       remark("topics", "no topic matches; the source lists only topics on which the credentials "

@@ -217,14 +217,14 @@ std::optional<fetch_moment> completed_moment(fetch_cursor& cursor, std::int64_t 
     return std::nullopt;
   // A new leader of the source may report a high watermark below records that the previous leader
   // has acknowledged.
-  const fetch_goal told{std::max(watermark, cursor.inherited_end), sent};
-  if (cursor.next >= told.end) {
+  const fetch_goal reported{std::max(watermark, cursor.inherited_end), sent};
+  if (cursor.next >= reported.end) {
     cursor.goal.reset();
     return sent;
   }
   if (cursor.goal && cursor.next < cursor.goal->end)
     return std::nullopt;
-  const auto passed = std::exchange(cursor.goal, told);
+  const auto passed = std::exchange(cursor.goal, reported);
   return passed ? std::optional{passed->sent} : std::nullopt;
 }
 

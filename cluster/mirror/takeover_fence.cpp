@@ -62,7 +62,7 @@ call_result<bool> takeover_fences::exists(const std::string& topic) {
 call_result<> takeover_fences::is_possible(const source_topic& topic) {
   if (lacks_epochs(topic))
     return failed_with(wire::mirror_cause::no_fence,
-                       "the source tells no leader epochs, as a LANCE behind one address does, so "
+                       "the source sends no leader epochs, as a LANCE behind one address does, so "
                        "no fence is certain: stop its producers, and use --fence none");
   return exists(topic.name).map([](bool) {});
 }
