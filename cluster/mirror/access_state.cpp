@@ -3,6 +3,7 @@
 #include "runtime/fnv.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace lance::cluster::mirror {
 
@@ -71,6 +72,7 @@ void plan_access_state(const mirrors& table, const wire::mirror_link& link,
     return;
   const auto stage = table.stage_of(link.name);
   bool resumes = false;
+  std::set<std::string> returned;
   std::ptrdiff_t forks = 0;
   for (const auto& entry : entries) {
     if (const auto* changed = std::get_if<mirror_link_kept>(&entry))
@@ -83,8 +85,16 @@ void plan_access_state(const mirrors& table, const wire::mirror_link& link,
       continue;
     const auto& before = *known->second;
     forks += !before.is_forked() && kept->row.is_forked() ? 1 : 0;
-    resumes = resumes || (before.is_forked() && !kept->row.is_forked() && !stage.has_failed_over);
+    if (before.is_forked() && !kept->row.is_forked())
+      returned.insert(before.name);
   }
+  const auto stays_failed_over = [&](const auto& each) {
+    const auto& row = *each.second;
+    return row.link == link.name && !row.deleted && row.is_forked() && row.order.failover &&
+           !returned.contains(row.name);
+  };
+  resumes =
+      resumes || (!returned.empty() && std::ranges::none_of(table.topics(), stays_failed_over));
   const bool was_resumed = table.has_mark(link.name, access_resumed());
   const auto is_following = [&](const auto& each) {
     return each.second->link == link.name && !each.second->deleted && !each.second->is_forked();

@@ -150,6 +150,8 @@ call_result<compared_grants> compare_grants(const std::string& link,
       if (auto one = marked_grant(mark))
         state.marked.insert(*std::move(one));
   sort_topics(state, after->table, link, upcoming, *local);
+  if (const auto* row = after->table.find_link(link))
+    state.patterns = row->topics;
   return found;
 }
 

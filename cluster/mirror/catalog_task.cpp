@@ -100,7 +100,8 @@ struct catalog_task::state {
         "access",
         {.detail = "users, and rights on groups, ceased to follow the source when all topics were "
                    "own. They follow again if " +
-                   std::string{row->acls ? "--acls" : "--users"} + " is switched off and on"}};
+                   std::string{row->acls ? "--acls" : "--users"} + " is switched off and on"},
+        true};
   }
 };
 

@@ -173,7 +173,7 @@ class grant_planner {
       return report_difference(one);
     if (!is_frozen(one))
       return;
-    if (topics_under(one, state_.following).empty())
+    if (topics_under(one, state_.following).empty() || state_.shown_as_acls.contains(one))
       return keep(one);
     for (const auto topic : topics_under(one, frozen_))
       for (auto& entry : narrowed_to(one, topic))
@@ -186,9 +186,22 @@ class grant_planner {
       note("the source has revoked a right that still holds here. To repeat that", one, false);
   }
 
+  // Returns the name or pattern of a grant that is only for topics which the link may copy later.
+  [[nodiscard]] std::optional<std::string_view> later_topic(const grant& one) const {
+    const auto* entry = std::get_if<wire::acl>(&one);
+    const auto& name = entry != nullptr ? entry->name : std::get<rule_grant>(one).pattern;
+    if (!is_on_topics(one) || !state_.forked.empty() || state_.has_ended ||
+        !wire::matches_patterns(state_.patterns, name) ||
+        !topics_under(one, state_.others).empty() || !topics_under(one, state_.foreign).empty())
+      return std::nullopt;
+    return name;
+  }
+
   // Kafka has no rules, so those here stand for what it does not show, such as its super users.
   void report_difference(const grant& one) {
-    const auto topics = topics_under(one, state_.following);
+    auto topics = topics_under(one, state_.following);
+    if (const auto later = is_denial(one) ? std::nullopt : later_topic(one))
+      topics.push_back(*later);
     const auto* entry = std::get_if<wire::acl>(&one);
     const bool is_of_application = !is_on_topics(one) &&
                                    (entry == nullptr || is_copied_resource(entry->resource)) &&

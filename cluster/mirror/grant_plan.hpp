@@ -24,6 +24,7 @@ struct grant_state {
   bool has_ended = false;               ///< See access_follows().
   bool compares_rules = false;          ///< The source has shown its rules as rules.
   std::set<grant> shown_as_acls{};      ///< Version 0.5.0 has copied the rules in this form.
+  std::vector<std::string> patterns{};  ///< The link's `--topics`.
 };
 
 struct grant_plan {

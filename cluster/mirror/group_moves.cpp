@@ -170,6 +170,25 @@ class group_rollback {
       if (row->error.cause == wire::mirror_cause::truncated && place.parted >= 0)
         each.offset = std::min(each.offset, place.parted);
     }
+    return require_records(offsets);
+  }
+
+  // The source would reset the group, by default to the end.
+  call_result<> require_records(const std::vector<wire::mirror_offset>& offsets) {
+    std::vector<source_partition> partitions;
+    partitions.reserve(offsets.size());
+    for (const auto& each : offsets)
+      partitions.push_back({each.topic, each.partition});
+    const auto starts = source_.offsets(partitions, source_position::start, 0);
+    for (std::size_t at = 0; at < offsets.size(); ++at) {
+      if (!starts[at])
+        return tl::unexpected{starts[at].error()};
+      if (offsets[at].offset < *starts[at])
+        return refusal("the source no longer has its offset " + std::to_string(offsets[at].offset) +
+                       " in " + offsets[at].topic + "/" + std::to_string(offsets[at].partition) +
+                       ". Let it read here up to offset " + std::to_string(*starts[at]) +
+                       ", or reset it to that");
+    }
     return {};
   }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/mirror/return_batches.hpp"
+#include "cluster/mirror/return_losses.hpp"
 #include "cluster/mirror/return_task.hpp"
 
 namespace lance::cluster::mirror {
@@ -41,6 +42,7 @@ call_result<return_destination> find_return_destination(source_cluster& source,
     all.push_back({row.name, partition});
     epochs.push_back({all.back(), topic->partitions[partition].epoch});
   }
+  const auto starts = source.offsets(all, source_position::start, 0);
   const auto watermarks = source.offsets(all, source_position::watermark, 0);
   const auto true_ends = source.epoch_ends(epochs);
   return_destination destination{.topic = *std::move(topic)};
@@ -51,6 +53,9 @@ call_result<return_destination> find_return_destination(source_cluster& source,
       return failed_with(mirror_cause::unreachable,
                          partition_text(all[at]) +
                              " has records above its high watermark at the source");
+    if (!starts[at])
+      return tl::unexpected{starts[at].error()};
+    destination.starts.push_back(*starts[at]);
     destination.ends.push_back(*watermarks[at]);
   }
   const auto limit = wire::number_in(wire::value_of(*settings, "max.message.bytes"));
@@ -173,6 +178,14 @@ call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& ask
                                  "them, and repeats the returned ones");
   else if (!ends)
     note(ends.error(), true);
+  if (const auto losses = find_return_losses(*link, *row, here->second, *destination,
+                                             asked.renumber, source, target))
+    plan.notes.insert(plan.notes.end(), losses->begin(), losses->end());
+  else
+    plan.notes.push_back({"loss", losses.error(), true});
+  if (link->users)
+    remark(
+        "users follow the source again: first repeat there what you have removed or changed here");
   return_scan scan{*row, logs, asked.renumber};
   const auto until_ns = target.steady_ns() + return_plan_ns;
   call_result<bool> done{false};

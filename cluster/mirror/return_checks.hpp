@@ -11,7 +11,8 @@ namespace lance::cluster::mirror {
 
 struct return_destination {
   source_topic topic{};
-  std::vector<std::int64_t> ends{}; ///< The source's log end offset for each local partition.
+  std::vector<std::int64_t> ends{};   ///< The source's log end offset for each local partition.
+  std::vector<std::int64_t> starts{}; ///< Its log start offsets.
   std::uint64_t batch_bytes_max = 0;
   bool sets_times = false; ///< The source's topic has LogAppendTime.
 };

@@ -279,6 +279,9 @@ call_result<> return_job::finish() {
   if (row_.order.renumber)
     if (auto kept = keep_unread_tails(*offsets, row_, next, source_); !kept)
       return kept;
+  // A consumer before the log start offset would be reset, by default to the end.
+  for (auto& each : *offsets)
+    each.offset = std::max(each.offset, destination->starts[each.partition]);
   if (auto committed = commit_offsets(*offsets); !committed)
     return committed;
   next.fenced = false;

@@ -112,7 +112,7 @@ def return_topic(stage: Stage, topic: Topic | None = None) -> None:
                                        for at in topic.partitions):
             stage.play("move_application", each)
     stage.stop(*(each for each in readers if each.side == TARGET))
-    stage.operate("return", [topic])
+    stage.operate("return", [topic], "--force")
     stage.model.give_back(topic)
     stage.model.follow_access()
     stage.align_rights()

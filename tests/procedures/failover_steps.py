@@ -81,7 +81,7 @@ def mirror_back(stage: Stage) -> None:
 
 def return_to_kafka(stage: Stage) -> None:
     for topic in stage.model.topics_in(OWN):
-        stage.operate("return", [topic], *["--renumber"] * bool(topic.partitions[0].lost))
+        stage.operate("return", [topic], "--force", *["--renumber"] * bool(topic.partitions[0].lost))
         stage.model.give_back(topic)
     stage.play("delete_link")
     stage.play("consume")

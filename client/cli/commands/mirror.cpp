@@ -364,6 +364,7 @@ void add_mirror_operations(CLI::App& mirror, context& shared) {
   options = add(mirror_verb::give_back, "send the new records of own topics back to the source");
   command->add_flag("--renumber", options->order.renumber,
                     "send only committed records, with new offsets, and then copy the topic again");
+  command->add_flag("--force", options->order.force, "accept the losses that the dry run names");
   command->add_flag("--dry-run", options->dry_run, "say what would be sent, and change nothing");
   add_mirror_timeout(*command, *options, "10m", "undo the return after this time");
 

@@ -40,10 +40,8 @@ class mirror_operation {
         return shared_.give_up(plan.error());
       if (options_.dry_run)
         return show_plan(*plan);
-      // The cluster repeats the checks, and then names what blocks.
-      for (const auto& each : plan->notes)
-        if (!each.blocks)
-          shared_.notice(mirror_note_line(each, options_.link));
+      if (!accepts(*plan))
+        return exit_code::failed;
     }
     if (verb_ == mirror_verb::cutover || verb_ == mirror_verb::failover)
       name_differences(*selected);
@@ -57,6 +55,22 @@ class mirror_operation {
   }
 
  private:
+  // The cluster repeats the checks, and then names what blocks. Only losses are the operator's
+  // choice.
+  bool accepts(const wire::mirror_survey& plan) {
+    bool has_loss = false;
+    for (const auto& each : plan.notes)
+      if (!each.blocks) {
+        shared_.notice(mirror_note_line(each, options_.link));
+      } else if (each.subject == "loss") {
+        shared_.complain(mirror_note_line(each, options_.link));
+        has_loss = true;
+      }
+    if (has_loss)
+      shared_.complain("no topic was changed; --force accepts these losses");
+    return !has_loss;
+  }
+
   // A source that does not respond is no reason to refuse, and neither is an older server.
   bool can_forward() {
     auto servers = shared_.connection();
@@ -105,6 +119,8 @@ class mirror_operation {
       std::ranges::move(part->topics, std::back_inserter(plan.topics));
       std::ranges::move(part->notes, std::back_inserter(plan.notes));
     }
+    for (auto& each : plan.notes)
+      each.blocks = each.blocks && !(options_.order.force && each.subject == "loss");
     return plan;
   }
 

@@ -162,4 +162,16 @@ TEST_CASE_METHOD(linked_rights, "grant plan: a new link adopts equal ACLs, and n
   CHECK(present == grants{reader("a1", "bob")});
 }
 
+TEST_CASE("a wildcard that 0.5.0 has copied from a rule outlasts the upgrade", "[mirror]") {
+  linked_rights rights;
+  rights.at_source = rights.shown_as_acls = {reader("*")};
+  rights.cut_over("a1");
+  rights.at_source = {rule_grant{"token:ann", static_cast<std::uint8_t>(right::consume), "*"}};
+  rights.round();
+  CHECK(may_read(rights.present, "ann", "new"));
+  rights.at_source = rights.shown_as_acls = {};
+  rights.round();
+  CHECK_FALSE(may_read(rights.present, "ann", "a2"));
+}
+
 } // namespace lance::cluster::mirror::grant_plan_test

@@ -212,6 +212,39 @@ class Rights(Waves):
         self.follow_with_two_links(other)
         self.assertEqual(self.writable_after_both_copies(), [True, False])
 
+    def test_a_return_restores_no_revoked_right(self):
+        self.fill()
+        self.source.grant(right := acl("guest", "Write", TOPIC, self.name))
+        self.follow("--acls")
+        self.operate("cutover", "--force")
+        self.site.revoke(right)
+        self.assertIn("User:guest", self.site.refused("mirror", "return", self.name, self.name))
+        self.source.revoke(right)
+        self.operate("return")
+
+    def test_rights_follow_again_after_a_failover_and_a_return(self):
+        self.fill()
+        self.follow("--acls")
+        self.operate("failover")
+        self.operate("return")
+        self.source.grant(right := acl("guest", "Read", GROUP, self.name))
+        self.site.wait_copied(self.name)
+        self.assertIn(right, self.site.acls())
+
+    def test_a_local_right_on_a_future_topic_is_named(self):
+        self.fill()
+        self.site.grant(acl("guest", "Read", TOPIC, self.name + "-hr", PREFIXED))
+        self.follow("--acls")
+        self.assertIn(self.name + "-hr holds only here", self.check(1).errors)
+
+    def test_a_topic_that_follows_without_its_rights_fails_the_check(self):
+        self.fill()
+        self.follow("--acls")
+        self.operate("cutover", "--force")
+        self.source.create(self.name + "-late")
+        self.site.wait_state(self.name, self.name + "-late", "following")
+        self.assertIn("ceased to follow", self.check(1).errors)
+
     def test_a_deny_arrives_before_its_topic(self):
         self.fill()
         self.follow("--acls")
@@ -359,6 +392,27 @@ class Records(Waves):
         self.assertIn("still_written", self.cut_over_beside(self.source, 1))
         status = self.site.wait_state(self.name, self.name, "forwarding")
         self.assertGreater(status["direct_write_ms"], status["row"]["ordered_ms"])
+
+    def test_a_return_names_the_records_that_the_source_has_deleted(self):
+        self.fill()
+        self.follow()
+        self.operate("cutover", "--force", "--no-fence")
+        self.site.commit(self.name, self.name, 4)
+        self.source.lnc("topic", "delete-records", self.name, "--partition", 0, "--before", 8, "--yes")
+        self.assertIn("its offset 4", self.site.refused("mirror", "rollback", self.name, self.name))
+        self.assertIn("offsets 0 to 7", self.site.refused("mirror", "return", self.name, self.name))
+        self.operate("return", "--force")
+        self.assertEqual(self.source.position(self.name, self.name)[0], 8)
+
+    def test_a_late_return_of_a_compacted_topic_needs_force(self):
+        self.source.lnc("topic", "create", self.name, "--setting", "cleanup.policy=compact")
+        self.follow()
+        self.operate("cutover", "--force", "--no-fence")
+        words = ("mirror", "return", self.name, self.name, "--renumber")
+        self.site.lnc(*words, "--dry-run")
+        self.site.lnc("topic", "set", self.name, "--setting", "delete.retention.ms=1")
+        wait_for(lambda: self.site.lnc(*words, "--dry-run", code=None).code, equals=1)
+        self.assertIn("tombstones", self.site.refused(*words, "--yes"))
 
     def test_forwarding_outlasts_a_stop_and_a_recopy(self):
         self.fill()

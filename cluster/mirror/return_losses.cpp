@@ -1,0 +1,108 @@
+#include "cluster/mirror/return_losses.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "cluster/mirror/catalog_acls.hpp"
+#include "cluster/mirror/return_reading.hpp"
+
+namespace lance::cluster::mirror {
+
+namespace {
+
+constexpr std::size_t loss_notes_max = 20;
+
+wire::mirror_note loss_note(const std::string& text, bool blocks = true) {
+  return {"loss", {.detail = wire::mirror_text(text)}, blocks};
+}
+
+// Equal retention deletes segments of other sizes on each side, so a small difference is only
+// named.
+void add_lost_records(std::vector<wire::mirror_note>& to, const source_partition& at,
+                      const target_extent& here, std::int64_t source_start,
+                      const std::vector<wire::mirror_offset>& offsets) {
+  if (source_start <= here.start)
+    return;
+  const auto reader = std::ranges::find_if(offsets, [&](const auto& each) {
+    return each.partition == at.partition && each.offset >= here.start &&
+           each.offset < source_start;
+  });
+  to.push_back(loss_note(
+      "the return deletes the offsets " + std::to_string(here.start) + " to " +
+          std::to_string(source_start - 1) + " of " + partition_text(at) +
+          ", which the source no longer has" +
+          (reader == offsets.end() ? "" : ", and the group " + reader->group + " has not read all"),
+      reader != offsets.end() || source_start - here.start > (here.end - here.start) / 10));
+}
+
+// Returns a time before the fork. A failed return has replaced that of the last order.
+std::int64_t fork_time_ms(const wire::mirror_topic& row) noexcept {
+  return row.error.is_set() ? fork_of_partition(row, 0).complete_ms : row.ordered_ms;
+}
+
+bool may_lack_tombstones(const wire::mirror_topic& row, const wire::topic_settings& settings,
+                         std::int64_t now_ms) {
+  const auto kept_ms = wire::number_in(wire::value_of(settings, "delete.retention.ms"));
+  return wire::value_of(settings, "cleanup.policy").find("compact") != std::string_view::npos &&
+         now_ms - fork_time_ms(row) >= kept_ms.value_or(0);
+}
+
+std::set<wire::acl> acls_on(const std::string& topic, const std::set<grant>& grants, bool denials) {
+  std::set<wire::acl> found;
+  for (const auto& each : grants)
+    if (is_denial(each) == denials && !topics_under(each, {&topic, 1}).empty())
+      for (auto& entry : narrowed_to(each, topic))
+        found.insert(std::move(entry));
+  return found;
+}
+
+void add_wider_rights(std::vector<wire::mirror_note>& to, const std::string& topic,
+                      const grant_state& rights) {
+  std::vector<wire::acl> wider;
+  std::ranges::set_difference(acls_on(topic, rights.at_source, false),
+                              acls_on(topic, rights.present, false), std::back_inserter(wider));
+  std::ranges::set_difference(acls_on(topic, rights.present, true),
+                              acls_on(topic, rights.at_source, true), std::back_inserter(wider));
+  std::set<std::string> principals;
+  for (const auto& each : wider)
+    if (principals.insert(each.principal).second)
+      to.push_back(
+          loss_note("the source gives " + each.principal + " more rights on " + topic +
+                    " than this cluster, also on the returned records. Make the ACLs equal"));
+}
+
+} // namespace
+
+call_result<std::vector<wire::mirror_note>>
+find_return_losses(const wire::mirror_link& link, const wire::mirror_topic& row,
+                   const mirrored_topic& topic, const return_destination& destination,
+                   bool renumber, source_cluster& source, target_cluster& target) {
+  std::vector<wire::mirror_note> notes;
+  if (link.acls) {
+    const auto compared = compare_grants(link.name, {link.source_cluster}, source, target);
+    if (compared)
+      add_wider_rights(notes, row.name, compared->state);
+    else if (compared.error().cause != wire::mirror_cause::no_fence)
+      return tl::unexpected{compared.error()};
+  }
+  if (renumber && may_lack_tombstones(row, topic.settings, target.wall_ms()))
+    notes.push_back(
+        loss_note("compaction may have removed tombstones of " + row.name +
+                  " since its fork. Their keys would get the source's old values again"));
+  const auto offsets = target.group_offsets(row.name);
+  if (!offsets)
+    return tl::unexpected{offsets.error()};
+  const auto extents = target.extents(topic.logs);
+  for (std::uint32_t at = 0; at < extents.size(); ++at) {
+    if (!extents[at])
+      return failed_with(wire::mirror_cause::local_failure,
+                         partition_text({row.name, at}) + " cannot be read here now");
+    add_lost_records(notes, {row.name, at}, *extents[at],
+                     std::min(destination.starts[at], fork_of_partition(row, at).fork), *offsets);
+  }
+  std::ranges::stable_partition(notes, &wire::mirror_note::blocks);
+  notes.resize(std::min(notes.size(), loss_notes_max));
+  return notes;
+}
+
+} // namespace lance::cluster::mirror
