@@ -27,7 +27,7 @@ find_topic(cluster::mirror::source_cluster& source, const std::string& name) {
   for (const auto& topic : catalog->topics) {
     if (topic.name != name)
       continue;
-    // Kafka answers `not_authorized` for an absent topic too, so that response proves nothing.
+    // Kafka returns TOPIC_AUTHORIZATION_FAILED for an absent topic too, so that proves nothing.
     if (topic.error.cause == wire::mirror_cause::not_authorized)
       return tl::unexpected{topic.error};
     survey.topics.push_back({name, static_cast<std::uint32_t>(topic.partitions.size())});
@@ -35,8 +35,8 @@ find_topic(cluster::mirror::source_cluster& source, const std::string& name) {
   return survey;
 }
 
-// Returns true if the client should repeat its request. A partition may be changing its leader
-// while the source still answers, and that must not end a long output of `missing`.
+// Returns true if the client should retry. A leader election at a source that is otherwise
+// reachable must not end a long output of `missing`.
 bool may_succeed_soon(const wire::ask_mirror_request& asked, wire::mirror_cause cause,
                       cluster::mirror::source_cluster& source) {
   using wire::mirror_cause;
@@ -85,7 +85,7 @@ void link_requests::refuse(const reply_address& to, errc code, const std::string
 void link_requests::ask(const reply_address& from, wire::ask_mirror_request asked) {
   auto& some = asked.question == wire::mirror_question::has_topic ? of_clients_ : of_operators_;
   if (some.waiting.size() >= requests_waiting_max)
-    return refuse(from, errc::throttled, "too many questions wait for a source; try again");
+    return refuse(from, errc::throttled, "too many requests wait for a source; try again");
   some.waiting.push_back({from, std::move(asked), client::deadline::now_ns()});
   advance(some);
 }
@@ -101,7 +101,7 @@ void link_requests::advance(queue& some) {
     const auto what = std::move(some.waiting.front());
     some.waiting.pop_front();
     if (client::deadline::now_ns() - what.since_ns > request_wait_ns) {
-      refuse(what.from, errc::throttled, "earlier questions wait for a source; try again");
+      refuse(what.from, errc::throttled, "earlier requests wait for a source; try again");
       continue;
     }
     try {

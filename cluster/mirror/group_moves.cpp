@@ -16,8 +16,8 @@ namespace lance::cluster::mirror {
 namespace {
 
 constexpr std::size_t group_release_slice = 1'000;
-/// The source refuses the offsets of a group while a transaction commits some, which takes moments.
-/// The last try takes the committed offsets, because a busy group may never have stable ones.
+/// A stable OffsetFetch fails briefly while a transaction commits offsets of the group. The last
+/// attempt does not require stable offsets, because a busy group may never have them.
 constexpr int group_release_tries = 5;
 
 wire::mirror_group_change group_release_of(std::string group) {
@@ -67,7 +67,8 @@ class group_rollback {
                  target_cluster& target)
       : link_(link), group_(group), source_(source), target_(target), tables_(target.tables()) {}
 
-  /// Returns the number of offsets that the source has got. An error without a cause is a refusal.
+  /// Returns the number of offsets committed at the source. An error with the cause `none` means
+  /// that a precondition is not met.
   call_result<std::size_t> run(const std::vector<std::string>& topics) {
     if (!wire::valid_group_name(group_))
       return refusal("this is not the name of a consumer group");
@@ -168,6 +169,25 @@ class group_rollback {
                        runtime::lnc_command("mirror return", {link_.name, each.topic}));
       if (row->error.cause == wire::mirror_cause::truncated && place.parted >= 0)
         each.offset = std::min(each.offset, place.parted);
+    }
+    return require_records(offsets);
+  }
+
+  // The source would reset the group, by default to the end.
+  call_result<> require_records(const std::vector<wire::mirror_offset>& offsets) {
+    std::vector<source_partition> partitions;
+    partitions.reserve(offsets.size());
+    for (const auto& each : offsets)
+      partitions.push_back({each.topic, each.partition});
+    const auto starts = source_.offsets(partitions, source_position::start, 0);
+    for (std::size_t at = 0; at < offsets.size(); ++at) {
+      if (!starts[at])
+        return tl::unexpected{starts[at].error()};
+      if (offsets[at].offset < *starts[at])
+        return refusal("the source no longer has its offset " + std::to_string(offsets[at].offset) +
+                       " in " + offsets[at].topic + "/" + std::to_string(offsets[at].partition) +
+                       ". Let it read here up to offset " + std::to_string(*starts[at]) +
+                       ", or reset it to that");
     }
     return {};
   }

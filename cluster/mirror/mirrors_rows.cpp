@@ -26,14 +26,15 @@ bool is_link_address(std::string_view address) {
          std::ranges::all_of(bracketed ? host.substr(1, host.size() - 2) : host, fits);
 }
 
-// The narrow pattern is read as a name. Only a * of the wide one matches its *, so the wide pattern
-// then has all its names.
+// Returns whether `wide` matches every name that `narrow` matches. `narrow` is matched as a plain
+// name, which suffices because only a * in `wide` can match a * in it.
 bool pattern_covers(std::string_view wide, std::string_view narrow) {
   const std::string pattern{wide};
   return wire::matches_patterns({&pattern, 1}, narrow);
 }
 
-// Two patterns with a * share a name if their beginnings agree, and their ends too.
+// Returns whether a name can match both patterns. With a * in each, their prefixes and their
+// suffixes have to be compatible.
 bool patterns_meet(std::string_view one, std::string_view other) {
   constexpr auto none = std::string_view::npos;
   if (one.find('*') == none || other.find('*') == none)
@@ -44,7 +45,7 @@ bool patterns_meet(std::string_view one, std::string_view other) {
          (one.ends_with(tail(other)) || other.ends_with(tail(one)));
 }
 
-// Returns the link's patterns of groups that select names, but for those that either link excludes.
+// Returns the link's positive group patterns, except those that either link excludes entirely.
 std::vector<std::string_view> open_group_patterns(const wire::mirror_link& link,
                                                   const wire::mirror_link& other) {
   std::vector<std::string_view> open;
@@ -77,7 +78,7 @@ std::string state_text(const wire::mirror_topic& row) {
   return is_in_recopy(row) ? "being copied again" : std::string{wire::to_text(row.state)};
 }
 
-/// A verb moves a row to this state and step, unless the row is `done` or the verb does not `fit`.
+/// The state and step after a command. They apply if the command `fits` and is not `done` already.
 struct verb_effect {
   bool done = false;
   bool fits = false;
@@ -128,6 +129,17 @@ bool may_follow_sealing(const wire::mirror_topic& before, const wire::mirror_top
     return after.step >= step::quieting && after.step <= step::undoing;
   return after.step == step::none &&
          (after.state == before.earlier || after.state == state::stopped);
+}
+
+// After a recopy `parted` only truncates the consumers that were running. Once they have had time
+// for that, it must not rewind groups in another recopy.
+bool has_outdated_partings(const wire::mirror_topic& row, std::int64_t now_ms) noexcept {
+  constexpr std::int64_t truncation_ms = 600'000;
+  const bool matches_source = row.state == wire::mirror_state::following ||
+                              row.state == wire::mirror_state::forwarding ||
+                              row.error.cause == wire::mirror_cause::compaction_overtook;
+  return matches_source && row.step == wire::mirror_step::none &&
+         now_ms - truncation_ms > row.ordered_ms;
 }
 
 } // namespace
@@ -197,6 +209,9 @@ row_after_verb(const wire::mirror_topic& row, const wire::change_mirror_request&
   next.step = effect.step;
   next.deleted = false;
   next.ordered_ms = now_ms;
+  if (has_outdated_partings(row, now_ms))
+    for (auto& each : next.partitions)
+      each.parted = -1;
   if (recopies)
     next.earlier = row.forwards() ? wire::mirror_state::forwarding : wire::mirror_state::stopped;
   else if (row.state != wire::mirror_state::sealing)

@@ -5,14 +5,14 @@
 #include <utility>
 
 #include "cluster/mirror/return_batches.hpp"
+#include "cluster/mirror/return_losses.hpp"
 #include "cluster/mirror/return_task.hpp"
 
 namespace lance::cluster::mirror {
 
 namespace {
 
-/// A plan has to be answered within the time limit of a request, so it reads only this number of
-/// bytes.
+/// A dry run must respond within the request timeout, so its scan is limited in time and reads.
 constexpr std::uint64_t return_plan_ns = 3 * s_in_ns;
 constexpr int return_plan_reads_max = 1'024;
 
@@ -42,6 +42,7 @@ call_result<return_destination> find_return_destination(source_cluster& source,
     all.push_back({row.name, partition});
     epochs.push_back({all.back(), topic->partitions[partition].epoch});
   }
+  const auto starts = source.offsets(all, source_position::start, 0);
   const auto watermarks = source.offsets(all, source_position::watermark, 0);
   const auto true_ends = source.epoch_ends(epochs);
   return_destination destination{.topic = *std::move(topic)};
@@ -52,6 +53,9 @@ call_result<return_destination> find_return_destination(source_cluster& source,
       return failed_with(mirror_cause::unreachable,
                          partition_text(all[at]) +
                              " has records above its high watermark at the source");
+    if (!starts[at])
+      return tl::unexpected{starts[at].error()};
+    destination.starts.push_back(*starts[at]);
     destination.ends.push_back(*watermarks[at]);
   }
   const auto limit = wire::number_in(wire::value_of(*settings, "max.message.bytes"));
@@ -118,7 +122,7 @@ call_result<bool> return_scan::advance(target_cluster& target,
     const auto where = partition_text({topic_, partition_});
     const auto batches = target.read(logs_[partition_], next, return_read_bytes, false);
     if (!batches || batches->empty() || batches->back().end <= next) {
-      ends_.clear(); // Retention may have moved the start.
+      ends_.clear(); // Retention may have advanced the log start offset.
       return failed_with(wire::mirror_cause::local_failure, where + " cannot be read here now");
     }
     for (const auto& each : *batches) {
@@ -174,6 +178,14 @@ call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& ask
                                  "them, and repeats the returned ones");
   else if (!ends)
     note(ends.error(), true);
+  if (const auto losses = find_return_losses(*link, *row, here->second, *destination,
+                                             asked.renumber, source, target))
+    plan.notes.insert(plan.notes.end(), losses->begin(), losses->end());
+  else
+    plan.notes.push_back({"loss", losses.error(), true});
+  if (link->users)
+    remark(
+        "users follow the source again: first repeat there what you have removed or changed here");
   return_scan scan{*row, logs, asked.renumber};
   const auto until_ns = target.steady_ns() + return_plan_ns;
   call_result<bool> done{false};
