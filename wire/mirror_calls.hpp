@@ -58,7 +58,7 @@ struct mirror_excess {
 /// The source has given the offsets from `from` to below `end` to forwarded batches.
 struct forwarded_range {
   std::uint32_t partition = 0;
-  std::int64_t from = 0;
+  std::int64_t from = 0; ///< With -1, `end` counts the records of batches with an unknown outcome.
   std::int64_t end = 0;
   static void layout(auto& self, auto& io) { io.all(self.partition, self.from, self.end); }
   friend bool operator==(const forwarded_range&, const forwarded_range&) = default;

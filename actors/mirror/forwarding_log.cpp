@@ -41,6 +41,8 @@ std::vector<wire::mirror_forwarding> forwarding_log::take(std::uint64_t now_ns) 
     auto& report = all.emplace_back(wire::mirror_forwarding{topic});
     for (const auto& [partition, ranges] : std::exchange(outcomes.ranges, {}))
       report.ranges.insert(report.ranges.end(), ranges.begin(), ranges.end());
+    for (const auto& [partition, records] : std::exchange(outcomes.unknown, {}))
+      report.ranges.push_back({partition, -1, records});
     if (outcomes.error.cause != wire::mirror_cause::unreachable ||
         outcomes.last_failed_ns >= outcomes.first_failed_ns + election_ns)
       report.error = outcomes.error;
@@ -54,7 +56,10 @@ std::vector<wire::mirror_forwarding> forwarding_log::take(std::uint64_t now_ns) 
 void forwarding_log::put_back(const std::vector<wire::mirror_forwarding>& taken) {
   for (const auto& report : taken)
     for (const auto& range : report.ranges)
-      add(topics_[report.topic], range);
+      if (range.from < 0)
+        unknown(report.topic, range.partition, range.end);
+      else
+        add(topics_[report.topic], range);
 }
 
 } // namespace lance::actors::mirror

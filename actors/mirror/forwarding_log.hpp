@@ -13,6 +13,10 @@ namespace lance::actors::mirror {
 class forwarding_log {
  public:
   void stored(const std::string& topic, const wire::forwarded_range& range);
+  /// The source may have stored so many records, at unknown offsets.
+  void unknown(const std::string& topic, std::uint32_t partition, std::int64_t records) {
+    topics_[topic].unknown[partition] += records;
+  }
   /// Records a failure whose cause the batch's producer does not see.
   void failed(const std::string& topic, wire::mirror_error why, std::uint64_t now_ns);
   /// Returns the ranges since the last call, and the errors that last longer than an election.
@@ -24,6 +28,7 @@ class forwarding_log {
  private:
   struct topic_outcomes {
     std::map<std::uint32_t, std::vector<wire::forwarded_range>> ranges{};
+    std::map<std::uint32_t, std::int64_t> unknown{};
     wire::mirror_error error{};
     std::uint64_t first_failed_ns = 0;
     std::uint64_t last_failed_ns = 0;

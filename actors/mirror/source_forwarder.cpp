@@ -191,6 +191,8 @@ void source_forwarder::state::finish(const open_batch& batch,
     if (outcome.error == 0 && outcome.offset >= 0 && outcome.offset <= forwarded_offset_max)
       outcomes.stored(batch.to.topic,
                       {batch.to.partition, outcome.offset, outcome.offset + batch.offsets});
+    else if (outcome.error == forwarder_retry && batch.offsets > 0)
+      outcomes.unknown(batch.to.topic, batch.to.partition, batch.offsets);
     open_bytes -= batch.size;
     --open_batches;
     if (const auto count = open_by_topic.find(batch.to.topic); --count->second == 0)

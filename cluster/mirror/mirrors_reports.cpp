@@ -64,6 +64,8 @@ void mirror_reports::take_forwarding(const wire::mirror_forwarding& report, std:
   for (const auto& each : report.ranges)
     if (each.partition < wire::mirror_partitions_max && each.from >= 0)
       heard.partitions[each.partition].writes.add_forwarded(each.from, each.end);
+    else if (each.partition < wire::mirror_partitions_max)
+      heard.partitions[each.partition].writes.add_unknown(each.end, now_ns);
 }
 
 // Returns the time before which all running nodes have reported what they forwarded.

@@ -19,6 +19,18 @@ TEST_CASE("direct writes: forwarded batches are none, in whichever order they ar
   CHECK(finder.direct_ns() == 0);
 }
 
+TEST_CASE("direct writes: a batch with an unknown outcome excuses only its own records") {
+  direct_write_finder finder;
+  finder.add_source_end(0, 1);
+  finder.add_unknown(3, 2);
+  finder.add_source_end(3, 5);
+  finder.settle(5);
+  CHECK(finder.found().direct_end == -1);
+  finder.add_source_end(4, 6);
+  finder.settle(6);
+  CHECK(finder.found().direct_end == 4);
+}
+
 TEST_CASE("direct writes: one record between forwarded batches is found with its time") {
   direct_write_finder finder;
   finder.add_source_end(0, 1);
