@@ -99,11 +99,11 @@ class Trial:
         self.kafka.grant(*TO_FORWARD)
         self.site.operate("forward", LINK, NAME)
         assert self.site.write(NAME, [b"forwarded"]) == 3
-        job = self.kafka.producer(JOB)
-        assert job.send(NAME, [b"open"]) == 0
         told = self.site.refused("mirror", "cutover", LINK, NAME, "--yes", "--timeout", "160s")
         assert "CLUSTER_AUTHORIZATION_FAILED" in told, told
         self.site.wait_state(LINK, NAME, "forwarding")
+        job = self.kafka.producer(JOB)
+        assert job.send(NAME, [b"open"]) == 0
         self.kafka.grant(*TO_CUT_OVER)
         self.site.operate("cutover", LINK, NAME, "--abort-transactions", JOB)
         assert job.commit() != 0 and fence(NAME) in self.kafka.acls()

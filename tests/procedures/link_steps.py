@@ -120,6 +120,8 @@ def check_status(stage: Stage) -> None:
     stage.stop(*(each for each in model.applications
                  if each.side == SOURCE and not each.must_wait()))
     lost = [topic.name for topic in model.topics_in(OWN) if topic.partitions[0].lost]
+    if model.topics_in(*MIRRORED) and not model.link.access_follows:
+        lost.append("ceased to follow")
     stage.eventually(require_check, stage, 1 if lost else 0, *lost)
     groups = {each.group for each in model.applications}
     stage.target.wait_link(LINK, lambda link: groups <= {each["name"] for each in link["groups"]})
