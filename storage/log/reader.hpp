@@ -55,7 +55,7 @@ struct payload_sum {
 /// A read that can wait in the queues of a reader.
 class queued_read {
  protected:
-  ~queued_read() = default;
+  virtual ~queued_read() = default;
 
  private:
   friend class reader;
@@ -107,7 +107,7 @@ class read_operation : public queued_read {
 
  protected:
   read_operation();
-  virtual ~read_operation();
+  ~read_operation() override;
 
  private:
   friend class reader;
