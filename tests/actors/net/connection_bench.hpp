@@ -171,7 +171,8 @@ class connection_bench final : public connection_host, public protocol_host {
     ++quota_asked;
     return quota_wait_ns;
   }
-  bool fetch(connection& from, const wire::fetch_partitions_request& wanted) override {
+  bool fetch(connection& from, const wire::fetch_partitions_request& wanted,
+             std::uint32_t) override {
     if (!refuse_messages)
       requests.push_back({wire::command::fetch_partitions, encode(wanted), from.body_address()});
     return !refuse_messages;
@@ -254,6 +255,7 @@ class connection_bench final : public connection_host, public protocol_host {
   }
   bool turn_is_over() override { return turn_over; }
   bool memory_is_scarce() const override { return memory_scarce; }
+  void request_run(run_request request) override { run_requests.push_back(std::move(request)); }
   void ended(connection&) override { ++ends; }
   std::uint64_t now_ns() const override { return now; }
 
@@ -372,6 +374,7 @@ class connection_bench final : public connection_host, public protocol_host {
   std::vector<taken_batch> batches;
   tables_status tables = tables_status::current;
   std::vector<taken_request> requests;
+  std::vector<run_request> run_requests;
   struct sent_away {
     wire::frame_header header;
     reply_address from;

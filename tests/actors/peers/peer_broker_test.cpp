@@ -122,7 +122,11 @@ TEST_CASE("messages, the largest appends and forwarded frames cross between node
   const byte_view beside[] = {byte_view{batch}.first(1000), byte_view{batch}.subspan(1000)};
   out.add(append(log_id{4}), beside);
   auto small = out.take(peer_lane::control).frames;
-  auto large = out.take(peer_lane::bulk).frames;
+  auto taken = out.take(peer_lane::bulk);
+  auto large = std::move(taken.frames);
+  for (auto at = taken.shared.rbegin(); at != taken.shared.rend(); ++at)
+    large.insert(large.begin() + static_cast<std::ptrdiff_t>(at->at), at->bytes.begin(),
+                 at->bytes.end());
   const auto bytes = small.size() + large.size();
   const auto told = large.size();
   write(given.first, control, std::move(small));
@@ -167,14 +171,15 @@ TEST_CASE("shared batches arrive in their frames, between those that were copied
   const auto client = made.client(&made.good);
   nodes given{with_tls ? server.get() : nullptr, with_tls ? client.get() : nullptr};
   const auto bulk = given.first.heard.await_link(node_id{2}, peer_lane::bulk).value();
-  const auto large = std::make_shared<const std::vector<std::byte>>(numbered_bytes(MiB + 1));
+  const auto large = numbered_bytes(256 * KiB + 1);
+  const std::array halves{byte_view{large}.first(100'000), byte_view{large}.subspan(100'000)};
   const auto small = numbered_bytes(100);
   const byte_view copied{small};
   constexpr std::size_t rounds = send_pieces_max; // More pieces wait than one send takes.
   peer_outbox out;
   for (std::size_t i = 0; i < rounds; ++i) {
     out.add(append(log_id{4}), {&copied, 1});
-    out.add_shared(append(log_id{4}), large);
+    out.add(append(log_id{4}), halves);
   }
   const auto bytes = out.bytes(peer_lane::bulk);
   auto frames = out.take(peer_lane::bulk);
@@ -185,7 +190,7 @@ TEST_CASE("shared batches arrive in their frames, between those that were copied
     std::size_t count = 0;
     for (const auto& heard : all.messages)
       for (const auto& each : heard.second.list) {
-        intact = intact && each.beside == (count % 2 == 0 ? small : *large);
+        intact = intact && each.beside == (count % 2 == 0 ? small : large);
         ++count;
       }
     return count == 2 * rounds;

@@ -99,34 +99,31 @@ TEST_CASE("a probe travels behind the batches, and later bytes do not delay a ba
   CHECK(bench.lines.backlog_queued(node_id{2}) == 0);
 }
 
-TEST_CASE("followers share one copy of the same large batches, and of no others") {
+TEST_CASE("followers get batches from the append buffer, or a copy if it cannot be lent") {
+  const auto pool = runtime::buffer_pool::make({8, 64 * KiB, -1, false}).value();
   lines_bench bench;
   bench.link(bulk, 1);
   bench.lines.linked({.peer = node_id{3}, .lane = bulk, .broker = bench.broker, .link = 2});
-  const std::vector<std::byte> batches(append_copies::bytes_min);
-  const byte_view beside{batches};
+  storage::options chosen;
+  chosen.tail_cache_bytes = chosen.payload_bytes_max = 0;
+  const bool lends = GENERATE(false, true);
+  if (lends)
+    bench.lines.loans.use(*pool, chosen);
+  const auto buffer = pool->take();
+  std::fill_n(buffer.data(), buffer.size(), std::byte{7});
+  const byte_view beside{buffer.data(), buffer.size()};
   cluster::append range;
   range.from = batch_number{5};
   range.end = batch_number{6};
-  const cluster::message first{log_id{7}, node_id{1}, node_id{2}, term{1}, range};
-  auto second = first;
-  second.to = node_id{3};
-  const int difference = GENERATE(0, 1, 2, 3);
-  if (difference == 1)
-    second.log = log_id{8};
-  if (difference == 2)
-    second.in_term = term{2};
-  if (difference == 3)
-    std::get<cluster::append>(second.body).end = batch_number{7};
-  CHECK(bench.lines.say(first, {&beside, 1}));
-  CHECK(bench.lines.say(second, {&beside, 1}));
-  std::vector<shared_batches> sent;
+  for (const auto to : {node_id{2}, node_id{3}})
+    CHECK(bench.lines.say({log_id{7}, node_id{1}, to, term{1}, range}, {&beside, 1}));
+  int writes = 0;
   bench.lines.flush([&](const caf::actor&, const peer_write& written) {
-    sent.push_back(written.shared.at(0).bytes);
+    ++writes;
+    CHECK((written.shared.at(0).bytes.data() == beside.data()) == lends);
+    CHECK(std::ranges::equal(written.shared.at(0).bytes, beside));
   });
-  REQUIRE(sent.size() == 2);
-  CHECK((sent[0] == sent[1]) == (difference == 0));
-  CHECK((*sent[1] == batches));
+  CHECK(writes == 2);
 }
 
 TEST_CASE("partitions wait for the shard's own pair, and internal logs use the main pair") {

@@ -17,6 +17,7 @@ struct moving_log {
     for (auto* each : {&leader, &learner}) {
       auto& chosen = each->environment.chosen;
       chosen.segment_bytes = chosen.allocate_bytes = chosen.preallocate_bytes = 4 * MiB;
+      chosen.zeroed_group_bytes = storage::max_segment_bytes;
       each->chosen.append_bytes = 8 * batch_bytes;
       each->start();
     }

@@ -9,8 +9,8 @@ namespace lance::sim {
 std::vector<std::byte> frames_of(actors::peer_write& what) {
   auto bytes = std::move(what.frames);
   for (auto at = what.shared.rbegin(); at != what.shared.rend(); ++at)
-    bytes.insert(bytes.begin() + static_cast<std::ptrdiff_t>(at->at), at->bytes->begin(),
-                 at->bytes->end());
+    bytes.insert(bytes.begin() + static_cast<std::ptrdiff_t>(at->at), at->bytes.begin(),
+                 at->bytes.end());
   return bytes;
 }
 

@@ -98,6 +98,7 @@ const char* name_of(backend which) {
 setup on_disk() {
   setup how;
   how.pool_buffers = 400;
+  how.chosen.zeroed_group_bytes = max_segment_bytes;
   how.chosen.preallocate_bytes = 1 * MiB;
   return how;
 }

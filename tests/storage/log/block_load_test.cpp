@@ -74,22 +74,3 @@ TEST_CASE("a load keeps no byte of a corrupted batch", "[block_load]") {
                              byte_view{here.stream}.last(100'000)));
   }
 }
-
-TEST_CASE("lent bytes fill the holes of a read, also after the cache has gone", "[block_load]") {
-  loading_world here{100, 200'000, 100, 9000};
-  std::vector<std::byte> into(here.stream.size());
-  runtime::lent_memory lent;
-  sync_read operation;
-  operation.into = into;
-  operation.lent = &lent;
-  (void)here.bench.read(operation, operation.done);
-  REQUIRE(operation.outcome.value().bytes == into.size());
-  here.bench.forget_memory();
-  std::size_t lent_bytes = 0;
-  for (const auto& [hole, bytes] : lent.stretches) {
-    std::ranges::copy(bytes, into.begin() + (hole - into.data()));
-    lent_bytes += bytes.size();
-  }
-  CHECK(lent_bytes == 209'000 - 2 * runtime::lent_memory::head_bytes);
-  CHECK(into == here.stream);
-}

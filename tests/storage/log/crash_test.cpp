@@ -35,6 +35,7 @@ class history {
     setup how;
     how.pool_buffers = 300;
     how.buffer_bytes = seed % 2 == 0 ? 128 * KiB : 16 * KiB;
+    how.chosen.zeroed_group_bytes = max_segment_bytes;
     how.chosen.preallocate_bytes = seed % 3 == 0 ? 1 * MiB : 0;
     how.chosen.tail_cache_bytes = seed % 5 == 0 ? 0 : 256 * KiB;
     how.chosen.index_group_entries = 4;

@@ -656,6 +656,7 @@ TEST_CASE("a segment is flushed before the next is begun, whatever the level", "
 
 TEST_CASE("zeros are written ahead while the log is idle, and batches go over them", "[log]") {
   setup how;
+  how.chosen.zeroed_group_bytes = max_segment_bytes;
   how.chosen.preallocate_bytes = 2 * MiB;
   log_world here{how};
   here.open();

@@ -38,6 +38,7 @@ TEST_CASE("a log writes no zeros ahead while the load of its shard is high", "[d
   const bool is_high = GENERATE(false, true);
   direct_load load;
   wal_setup how;
+  how.chosen.zeroed_group_bytes = max_segment_bytes;
   how.chosen.preallocate_bytes = 2 * MiB;
   how.has_wal = false;
   wal_bench here{how};
