@@ -7,6 +7,7 @@
 #include "tests/fuzz/target.hpp"
 #include "wire/kafka/record_batch.hpp"
 #include "wire/kafka/requests.hpp"
+#include "wire/kafka/scattered_records.hpp"
 
 namespace lance::fuzz {
 
@@ -50,6 +51,21 @@ void request(byte_view frame) {
   one_of(requests{}, head->key, head->version, frame.subspan(head->bytes));
 }
 
+// The checksum is not verified here, so it can choose the cuts.
+void scattered(const batch_head& head, byte_view payload, expander& with) {
+  const auto front = payload.first(head.checksum % payload.size());
+  const auto cut = (head.checksum >> 16U) % (front.size() + 1);
+  const std::array views{front.first(cut), front.subspan(cut), payload.subspan(front.size())};
+  const auto expected = judge_records(head, payload, with);
+  const auto found = validate_scattered_records(head, views);
+  LANCE_CHECK(found.has_value() == expected.has_value(), cut, front.size());
+  if (found)
+    LANCE_CHECK(found->keyless == expected->keyless &&
+                    found->min_timestamp == expected->min_timestamp &&
+                    found->max_timestamp == expected->max_timestamp,
+                cut, front.size());
+}
+
 void batch(byte_view payload) {
   const auto head = judge_batch_head(payload, payload.size());
   if (!head)
@@ -58,6 +74,8 @@ void batch(byte_view payload) {
   write_batch_head(again.data(), *head);
   LANCE_CHECK(read_batch_head(again.data()) == *head, head->records);
   expander with;
+  if (head->compression == codec::none)
+    scattered(*head, payload, with);
   const auto records =
       with.expand(head->compression, payload.subspan(batch_head_bytes), expanded_limit);
   if (!records)

@@ -709,4 +709,43 @@ TEST_CASE("a reactor may go with streams still open", "[reactor]") {
   ::close(pair.theirs);
 }
 
+TEST_CASE("a zero-copy send keeps its owner until the kernel's notification") {
+  if (!probe_uring().zero_copy_send) {
+    WARN("skipped: this kernel has no zero-copy sends");
+    return;
+  }
+  reactor_bench io{backend::uring, 4, 4096};
+  // Our socket takes all bytes, but the peer's window does not, so the kernel keeps most of them.
+  const auto where = listen_on_loopback();
+  const int receive_bytes = 4096;
+  const int send_bytes = 200'000;
+  REQUIRE(::setsockopt(where.socket, SOL_SOCKET, SO_RCVBUF, &receive_bytes, sizeof(int)) == 0);
+  const int ours = connect_to(where);
+  const int theirs = ::accept4(where.socket, nullptr, nullptr, SOCK_CLOEXEC);
+  ::close(where.socket);
+  REQUIRE(::setsockopt(ours, SOL_SOCKET, SO_SNDBUF, &send_bytes, sizeof(int)) == 0);
+  recorder sender;
+  sender.begin(*io, ours);
+  const auto data =
+      std::make_shared<std::vector<std::byte>>(random_source{"zero copy"}.bytes(24'000));
+  std::vector<byte_view> views{*data};
+  if (GENERATE(false, true))
+    views = {byte_view{*data}.first(100), byte_view{*data}.subspan(100)};
+  REQUIRE(sender.handle->send_zero_copy(views, MiB, data) == views.size());
+  REQUIRE(io.until([&] { return sender.sent_result == 0; }));
+  io.run_for(milliseconds{10});
+  CHECK(data.use_count() == 2);
+
+  SECTION("the peer reads") {
+    CHECK((read_exactly(theirs, data->size()) == *data));
+  }
+  SECTION("the connection is closed") {
+    end(io, sender);
+  }
+  CHECK(io.until([&] { return data.use_count() == 1; }));
+  CHECK(io->ring()->take_notifications() == 1);
+  end(io, sender);
+  ::close(theirs);
+}
+
 } // namespace lance::runtime

@@ -473,4 +473,27 @@ TEST_CASE("every fault has a name of its own") {
   CHECK(std::none_of(names.begin(), names.end(), [](auto each) { return each.empty(); }));
 }
 
+TEST_CASE("a gathered write packs short views into full TLS records") {
+  const authority_and_server given;
+  wire_pair pair{client_of(given.client_settings()), server_of(given.server_settings())};
+  pair.run();
+  const auto data = random_bytes(300'000);
+  const auto longest = GENERATE(100U, 40'000U);
+  std::mt19937 source{longest};
+  std::vector<byte_view> views;
+  for (byte_view rest{data}; !rest.empty(); rest = rest.subspan(views.back().size()))
+    views.push_back(rest.first(std::min<std::size_t>(rest.size(), 1 + source() % longest)));
+  auto plain = views.front();
+  auto following = std::span<const byte_view>{views}.subspan(1);
+  bytes room(GENERATE(1U, 4U) * (tls_session::record_plain_max + tls_session::record_overhead_max));
+  while (!plain.empty()) {
+    const auto cipher = byte_view{room}.first(pair.server.write(plain, following, room));
+    REQUIRE_FALSE(cipher.empty());
+    pair.to_client.insert(pair.to_client.end(), cipher.begin(), cipher.end());
+  }
+  CHECK(pair.to_client.size() < data.size() + data.size() / 100);
+  pair.run();
+  CHECK((pair.client_got == data));
+}
+
 } // namespace lance::runtime

@@ -215,7 +215,9 @@ TEST_CASE("each shard's pair carries its messages, also to a node with fewer sha
       peer_outbox out;
       out.add(beat(log_id{shard}, 1), {});
       out.add(append(log_id{shard}), {&beside, 1});
-      write(given.first, link, out.take(lane).frames);
+      auto frames = out.take(lane);
+      frames.from = given.first.writer;
+      caf::anon_send(link.broker, std::move(frames));
     }
   CHECK(given.second.heard.await([&](auto& all) {
     std::size_t count = 0;

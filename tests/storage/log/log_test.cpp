@@ -675,6 +675,23 @@ TEST_CASE("zeros are written ahead while the log is idle, and batches go over th
   here.bench.verify_all(batch_number{1});
 }
 
+TEST_CASE("only short commit groups get zeros ahead of them", "[log]") {
+  setup how;
+  how.chosen.preallocate_bytes = 2 * MiB;
+  log_world here{how};
+  here.open();
+  const auto gets_zeros = [&](std::size_t groups, std::size_t bytes) {
+    const auto before = here.door.written_bytes;
+    for (std::size_t i = 0; i < groups; ++i)
+      here.bench.append_durably(1, bytes);
+    here.bench.tick();
+    here.bench.settle();
+    return here.door.written_bytes - before > groups * (bytes + 2 * block_bytes) + 128 * KiB;
+  };
+  CHECK_FALSE(gets_zeros(3, 500 * KiB));
+  CHECK(gets_zeros(20, 100));
+}
+
 TEST_CASE("an idle log gives its buffers back and goes on later", "[log]") {
   setup how;
   how.chosen.tail_cache_bytes = 0;
