@@ -22,6 +22,10 @@ result<std::unique_ptr<node_memory::shard>> make_shard_memory(const choice& chos
           ? 0U
           : static_cast<std::uint32_t>(chosen.wal_bytes / runtime::wal_buffer_bytes) +
                 storage::wal_buffers::spare_buffers;
+  constexpr std::uint64_t runs_share = 32; // Of the memory limit, for all shards.
+  const auto run_count = static_cast<std::uint32_t>(std::min<std::uint64_t>(
+      memory.runs.count,
+      chosen.memory_limit_bytes() / runs_share / chosen.plan.shards.size() / memory.runs.bytes));
   auto made = std::make_unique<node_memory::shard>();
   struct wanted_pool {
     std::unique_ptr<runtime::buffer_pool>& into;
@@ -33,7 +37,7 @@ result<std::unique_ptr<node_memory::shard>> make_shard_memory(const choice& chos
        {wanted_pool{made->ingestion.chunks, memory.append.count, memory.append.bytes},
         wanted_pool{made->storage.replies, memory.reply.count, memory.reply.bytes},
         wanted_pool{made->storage.reads, memory.read.count, memory.read.bytes},
-        wanted_pool{made->storage.runs, memory.runs.count, memory.runs.bytes},
+        wanted_pool{made->storage.runs, run_count, memory.runs.bytes},
         wanted_pool{made->storage.copies, alone ? 1 : memory.append.count, memory.append.bytes},
         wanted_pool{made->storage.blocks, memory.blocks.count, memory.blocks.bytes},
         wanted_pool{made->storage.wal, wal_count, runtime::wal_buffer_bytes}}) {

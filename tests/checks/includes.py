@@ -50,7 +50,7 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
 # stand in no room are above all of them.
 ROOMS = {
     "storage": ["disk", "format", "segments", "compaction", "remote", "wal", "node", "integrity",
-                "recovery", "log"],
+                "recovery", "log", "runs"],
     "cluster": ["raft", "entries", "replica", "metadata", "security", "mirror", "groups",
                 "transactions", "remote", "health"],
     "client": ["records", "net", "kafka", "admin", "producer", "consumer", "health", "schemas"],
