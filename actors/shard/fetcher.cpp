@@ -471,10 +471,13 @@ result<bool> fetcher::plan_runs(const storage::located_batch& first) {
     return false;
   auto& runs = reply_->runs;
   const auto before = runs.size();
+  auto bytes = fetch().streamed_bytes;
+  if (request_->turn_ns != 0) // A turn beside producers pays for no more.
+    bytes = std::min(bytes, fetched_bytes_max);
   const auto planned =
       runs_->plan(*log_, first,
                   {.end = visible_.next,
-                   .payload_bytes = fetch().streamed_bytes,
+                   .payload_bytes = bytes,
                    .whole_first = fetch().whole_first,
                    .includes_aborted = request_->isolation == wire::isolation::uncommitted},
                   fetch().runs_ahead, runs);

@@ -283,6 +283,8 @@ void log_readers::part_fetched(fetcher& by) {
     shard_.metrics.add(counter::read_bytes, part.bytes);
   }
   auto& now = fetch->now;
+  if (now.had_turn)
+    now.wanted.extra_bytes = 0;
   now.bytes += part.charge(now.wanted.extra_bytes);
   if (now.had_turn && by.request().turn_ns == 0)
     pace_.take_turn(shard_.now_ns(), part.bytes);

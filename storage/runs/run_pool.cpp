@@ -190,7 +190,8 @@ run_pool::load* run_pool::begin_load(const batch_run& run) {
   if (!memory)
     return nullptr;
   auto& added = *loads_.emplace_back(std::make_unique<load>(*this, run, std::move(memory)));
-  if (auto* const from = log_of(run); from != nullptr && added.buffer->borrow(*from))
+  const auto buffer = added.buffer; // A read that ends at once may begin other loads.
+  if (auto* const from = log_of(run); from != nullptr && buffer->borrow(*from))
     added.end({});
   else
     added.resume();

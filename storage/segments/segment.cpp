@@ -59,6 +59,7 @@ result<> segment::open_files(disk& door, const std::string& directory, bool dire
 void segment::replace_index() noexcept {
   LANCE_CHECK(growing_ == nullptr);
   times = {}; // the previous index may have been corrupted
+  run_failed = false;
   forget_outcomes();
   opening_.reset();
   index_replaced_ = true;
