@@ -126,7 +126,7 @@ std::int64_t local_target::wall_ms() const noexcept {
 // -- requests ----------------------------------------------------------------------------------
 
 client::outcome<> local_target::connect() {
-  if (connection_ != nullptr && !line_->stale())
+  if (connection_ != nullptr && !connection_->stale())
     return {};
   connection_.reset();
   auto made = connector_.connect(client::deadline::after(options_.connect_timeout));
