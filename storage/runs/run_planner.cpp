@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "wire/kafka/marker_batch.hpp"
+#include "wire/kafka/record_batch.hpp"
 
 namespace lance::storage {
 
@@ -12,8 +13,11 @@ namespace {
 // then has a marker of the same length in its place.
 result<bool> keeps_its_length(log& from, const located_batch& batch, bool includes_aborted) {
   const auto& entry = batch.entry;
-  if (!entry.record_batch || entry.control || entry.sparse ||
-      !wire::kafka::fits_padded_abort(entry.payload_length))
+  constexpr std::uint64_t record_bytes_min = 7;
+  const bool may_have_records =
+      entry.payload_length >= wire::kafka::batch_head_bytes + entry.record_count * record_bytes_min;
+  if (!entry.record_batch || entry.sparse ||
+      !(may_have_records || wire::kafka::fits_padded_abort(entry.payload_length)))
     return false;
   if (!entry.transactional || includes_aborted)
     return true;
@@ -36,6 +40,9 @@ result<planned_run> plan_run(log& from, const std::shared_ptr<segment>& in, batc
   };
   in->index().retry();
   in->index().expect_scan(limits.payload_bytes * facts.batches / facts.file_bytes);
+  while (first.value + 1 < end.value && entry_at(first.value).control)
+    ++first.value;
+  run.first = run.end = first;
   run.previous_crc =
       first == facts.id.first ? chain_seed(from.id(), first) : entry_at(first.value - 1).header_crc;
   const auto front = entry_at(first.value);
@@ -49,15 +56,15 @@ result<planned_run> plan_run(log& from, const std::shared_ptr<segment>& in, batc
     const auto& entry = batch.entry;
     if (in->index().failed())
       return tl::unexpected{in->index().failure()};
-    if (entry.file_end() > file_limit ||
+    if (entry.control || entry.in_term != run.in_term || entry.file_end() > file_limit ||
         (run.payload_bytes + entry.payload_length > limits.payload_bytes &&
          !(limits.whole_first && run.end == first)))
       break;
     const auto suits = keeps_its_length(from, batch, limits.includes_aborted);
     if (!suits)
       return tl::unexpected{suits.error()};
-    planned.blocked = !*suits || entry.in_term != run.in_term || entry.position != run.file_end ||
-                      entry.first_record != run.end_record;
+    planned.blocked =
+        !*suits || entry.position != run.file_end || entry.first_record != run.end_record;
     if (planned.blocked)
       break;
     run.file_end = entry.file_end();

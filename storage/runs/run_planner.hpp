@@ -19,11 +19,11 @@ struct run_limits {
 
 struct planned_run {
   batch_run run{};      ///< It may have no batches.
-  bool blocked = false; ///< The next batch cannot continue the response.
+  bool blocked = false; ///< The next batch could continue only a response that is copied.
 };
 
-/// Returns the longest run from `first` on, which is a batch of the segment or its end. Errors:
-/// those of a lookup, among them loading.
+/// Returns the longest run from `first` on, which is a batch of the segment or its end. Control
+/// batches at `first` are skipped. Errors: those of a lookup, among them loading.
 [[nodiscard]] result<planned_run> plan_run(log& from, const std::shared_ptr<segment>& in,
                                            batch_number first, const run_limits& limits);
 

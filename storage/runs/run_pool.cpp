@@ -143,7 +143,7 @@ result<> run_pool::plan(log& from, const located_batch& first, run_limits limits
       return tl::unexpected{planned.error()};
     }
     is_blocked = planned ? planned->blocked : !is_loading(planned);
-    if (!planned || planned->run.end == at || planned->run.in_term != first.entry.in_term)
+    if (!planned || planned->run.payload_bytes == 0 || planned->run.in_term != first.entry.in_term)
       break;
     at = planned->run.end;
     bytes += planned->run.payload_bytes;
@@ -170,7 +170,7 @@ void run_pool::read_ahead(log& from, const std::shared_ptr<segment>& in, batch_n
     if (next == nullptr) {
       auto permit = permit_read_ahead();
       const auto planned = permit ? plan_run(from, in, first, limits) : planned_run{};
-      if (!planned || planned->run.payload_bytes < disk_bytes_min)
+      if (!planned || planned->run.first != first || planned->run.payload_bytes < disk_bytes_min)
         return;
       next = begin_load(planned->run);
       if (next == nullptr)

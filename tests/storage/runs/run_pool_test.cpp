@@ -150,12 +150,6 @@ TEST_CASE("a run ends before a batch that cannot leave as it is stored", "[runs]
   SECTION("LWP records") {
     log.append(0);
   }
-  SECTION("a control batch") {
-    log.append(batch_flag::control);
-  }
-  SECTION("another term") {
-    log.bench.front().set_term(term{5});
-  }
   SECTION("an aborted batch") {
     constexpr auto flags = batch_flag::record_batch | batch_flag::transactional;
     log.append(flags | batch_flag::counts_records);
@@ -168,6 +162,21 @@ TEST_CASE("a run ends before a batch that cannot leave as it is stored", "[runs]
   const auto planned = log.first_run();
   CHECK(planned.blocked);
   CHECK(planned.run.end.value == 3);
+}
+
+TEST_CASE("a plan skips control batches, and ends with its term", "[runs]") {
+  streamed_log log{2};
+  log.append(batch_flag::control);
+  log.append();
+  log.bench.front().set_term(term{5});
+  log.append();
+  log.bench.forget_memory();
+  const auto runs = log.plan();
+  REQUIRE(runs.size() == 2);
+  CHECK(runs[1].first.value == 4);
+  CHECK(runs[1].end.value == 5);
+  CHECK(runs[1].first_record == runs[0].end_record);
+  CHECK(log.read(runs[1]));
 }
 
 TEST_CASE("a plan stops before batches that only the write-ahead log has", "[runs]") {
