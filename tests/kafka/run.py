@@ -11,6 +11,7 @@
     run.py <bindir> --scene [NAMES]                                transactions, moves, compaction
     run.py <bindir> --mirror [NAMES]                               moves from Apache Kafka
     run.py <bindir> --remote [NAMES]                               records in a bucket
+    run.py <bindir> --interrupted [NAMES]                          faults during a response
     run.py <bindir> --speed                                        Kafka's performance tools
     run.py <bindir> --churn [MEMBERS]                              groups that change all the time
     run.py <bindir> --differences [SCENES]                         answers that differ from Kafka's
@@ -27,7 +28,7 @@ import sys
 import time
 
 from tests.kafka import (brokers, churn, client_run, client_scene, delay, elections, frameworks,
-                         mirror_trials, racks, remote_reads, speed, suites, tools)
+                         interrupted_reads, mirror_trials, racks, remote_reads, speed, suites, tools)
 from tests.kafka.differ import certificate_scene, compare, login_scenes, side, tiering_scenes
 from tests.system.lib import harness, keyed_topic
 
@@ -62,6 +63,9 @@ def arguments(words):
     parser.add_argument("--remote", metavar="NAMES", nargs="?", const=",".join(remote_reads.READERS),
                         help=f"some of {', '.join(remote_reads.READERS)} read from a bucket whose "
                              "store is slow, and then away")
+    parser.add_argument("--interrupted", metavar="NAMES", nargs="?",
+                        const=",".join(interrupted_reads.READERS),
+                        help="readers meet a corrupted batch, a moved leader and a deletion")
     parser.add_argument("--suite", choices=suites.ALL, help="a client's own tests")
     parser.add_argument("--differences", metavar="SCENES", nargs="?", const="",
                         help="the same requests to LANCE and Apache Kafka; SCENES is a pattern")
@@ -86,12 +90,13 @@ def arguments(words):
     if given.mirror and (given.bootstrap or given.secure or given.reference is not None):
         parser.error("--mirror starts both clusters itself: leave out --bootstrap, --secure and "
                      "--reference")
-    if given.remote and (unknown := set(given.remote.split(",")) - set(remote_reads.READERS)):
-        parser.error(f"no such reader: {', '.join(sorted(unknown))}; there are "
-                     f"{', '.join(remote_reads.READERS)}")
-    if given.remote and (given.bootstrap or given.secure or given.reference is not None):
-        parser.error("--remote starts its node itself: leave out --bootstrap, --secure and "
-                     "--reference")
+    for flag, readers in (("remote", remote_reads.READERS), ("interrupted", interrupted_reads.READERS)):
+        names = getattr(given, flag)
+        if names and (unknown := set(names.split(",")) - set(readers)):
+            parser.error(f"no such reader: {', '.join(sorted(unknown))}; there are {', '.join(readers)}")
+        if names and (given.bootstrap or given.secure or given.reference is not None):
+            parser.error(f"--{flag} starts its nodes itself: leave out --bootstrap, --secure and "
+                         "--reference")
     own = given.faults or given.delay or given.secure or given.reference is not None
     if given.bootstrap and own:
         parser.error("--bootstrap takes the broker as it is: leave out --faults, --delay, --secure "
@@ -205,6 +210,10 @@ def run_remote(given):
     return exit_code(remote_reads.run(given.remote.split(",")))
 
 
+def run_interrupted(given):
+    return exit_code(interrupted_reads.run(given.interrupted.split(",")))
+
+
 def run_differences(given):
     jars, scenes, agree = tools.kafka_jars(given.reference or None), given.differences, []
     if compare.chosen(side.SCENES, scenes):
@@ -249,7 +258,7 @@ def main(words):
                 run_frameworks: given.frameworks, run_suite: given.suite, run_churn: given.churn,
                 run_differences: given.differences is not None, run_elections: given.elections,
                 run_scene: given.scene, run_racks: given.racks, run_mirror: given.mirror,
-                run_remote: given.remote}
+                run_remote: given.remote, run_interrupted: given.interrupted}
         run = next((way for way, wanted in ways.items() if wanted), run_clients)
         return run(given)
     except tools.Missing as missing:

@@ -107,6 +107,7 @@ lance_system_test("Kafka's leader epochs" SCRIPT kafka/kafka_epochs_test.py QUIC
 lance_system_test("the state that Kafka's clients see" SCRIPT kafka/kafka_state_test.py)
 lance_system_test("Kafka's leader hints and intervals" SCRIPT kafka/kafka_timing_test.py)
 lance_system_test("reads from the own rack" SCRIPT kafka/rack_reads_test.py)
+lance_system_test("streamed fetch responses" SCRIPT kafka/streamed_fetch_test.py)
 
 lance_system_test("memory" SCRIPT limits/memory_test.py)
 lance_system_test("quotas" SCRIPT limits/quota_test.py)

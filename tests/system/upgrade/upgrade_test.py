@@ -21,12 +21,12 @@ from tests.system.lib import busy_partitions, clusters, harness
 from tests.system.lib.waiting import wait_for
 from tests.system.lwp import producer_test
 from tests.system.security import auth_test, principals_test
-from tests.system.upgrade import (acknowledgements_in_upgrade, apply_in_upgrade, bounds_in_upgrade,
-                                  console_in_upgrade, gaps_in_upgrade, groups_in_upgrade,
-                                  issuers_in_upgrade, keep_for_in_upgrade, level_4_features,
-                                  long_ids_in_upgrade, mirrors_in_upgrade, offsets_in_upgrade,
-                                  racks_in_upgrade, recovery_in_upgrade, remote_in_upgrade,
-                                  retention_rule_in_upgrade, streams_in_upgrade,
+from tests.system.upgrade import (acknowledgements_in_upgrade, apply_in_upgrade, backlog_in_upgrade,
+                                  bounds_in_upgrade, console_in_upgrade, gaps_in_upgrade,
+                                  groups_in_upgrade, issuers_in_upgrade, keep_for_in_upgrade,
+                                  level_4_features, long_ids_in_upgrade, mirrors_in_upgrade,
+                                  offsets_in_upgrade, racks_in_upgrade, recovery_in_upgrade,
+                                  remote_in_upgrade, retention_rule_in_upgrade, streams_in_upgrade,
                                   throttles_in_upgrade, transactions_in_upgrade)
 
 RELEASED = os.environ.get("LANCE_RELEASED", "")
@@ -47,7 +47,7 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements,
             recovery_in_upgrade.Recovery, remote_in_upgrade.Remote, mirrors_in_upgrade.MirrorAtWork,
             remote_in_upgrade.TieringAtWork, remote_in_upgrade.EndOfTiering,
-            recovery_in_upgrade.Checkpoints, bounds_in_upgrade.LogBounds)
+            recovery_in_upgrade.Checkpoints, bounds_in_upgrade.LogBounds, backlog_in_upgrade.Replays)
 
 
 def released(name):

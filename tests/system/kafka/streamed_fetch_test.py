@@ -1,0 +1,149 @@
+"""Fetch responses that a node reads from its disk while it sends them."""
+
+import pathlib
+import re
+
+from tests.system.lib import backlog, clusters, harness
+from tests.system.lib.harness import MIB
+from tests.system.lib.waiting import wait_for
+
+TOPIC, BYTES = "backlog", 72 * MIB
+OFFSET_OUT_OF_RANGE, NOT_LEADER = 1, 6
+STREAMED = "lance_streamed_read_bytes_total"
+# A response of this length is longer than the buffers of both sockets and of the node.
+LONG_BYTES = 24 * MIB
+
+
+def disk_read_bytes(node):
+    return int(re.search(r"^read_bytes: (\d+)", pathlib.Path(f"/proc/{node.process.pid}/io").read_text(),
+                         re.MULTILINE)[1])
+
+
+class Scene(clusters.Test):
+    NODES = 1
+
+    def given(self, **environment):
+        """The backlog is only on the disk. Sets `node` to its leader."""
+        self.cluster = clusters.Cluster(self.NODES, more=clusters.PATIENT,
+                                        each=lambda _: {"env": harness.WITHOUT_WAL | environment})
+        self.addCleanup(self.cluster.kill)
+        if self.NODES == 1:
+            self.cluster[1].configure(alone=True)
+        self.cluster.start()
+        self.lnc("topic", "create", TOPIC, "--partitions", 1)
+        self.backlog = backlog.Backlog(TOPIC).write(self.cluster.servers, BYTES)
+        self.node = self.cluster[1]
+        self.node.restart()
+        if self.NODES > 1:
+            self.cluster.wait_whole()
+            self.lnc("cluster", "transfer", f"{TOPIC}/0", 1)
+        wait_for(lambda: self.consumer(self.backlog.end - backlog.RECORDS_PER_BATCH).begin(1), equals=0)
+
+    def consumer(self, offset=0, node=None):
+        made = backlog.Consumer((node or self.node).client_address, self.backlog, offset)
+        self.addCleanup(made.close)
+        return made
+
+    def in_long_response(self):
+        """Returns a consumer that has not taken the batches of a response from offset 0."""
+        consumer = self.consumer()
+
+        def is_long():
+            consumer.finish()
+            consumer.offset = 0
+            self.assertEqual(consumer.begin(), 0)
+            return consumer.length >= LONG_BYTES
+
+        wait_for(is_long)
+        return consumer
+
+
+class OneNode(Scene):
+    def test_replays_are_streamed_and_take_no_memory(self):
+        self.given()
+        for _ in range(3):
+            self.assertEqual(self.consumer().read_all(), 0)
+        self.node.wait_metric(STREAMED, 3 * (BYTES - MIB))
+        self.assertLess(self.node.metrics().value("lance_read_cache_bytes"), BYTES / 4)
+
+    def test_an_explicit_read_cache_serves_later_replays(self):
+        self.given(LANCE_IO_READ_CACHE="0.5")
+        for _ in range(3):
+            before = disk_read_bytes(self.node)
+            self.assertEqual(self.consumer().read_all(), 0)
+        self.assertLess(disk_read_bytes(self.node) - before, BYTES / 4)
+        self.node.wait_metric("lance_read_cache_bytes", BYTES * 3 // 4)
+
+    def test_stalled_consumers_hold_little_memory_and_delay_nobody(self):
+        self.given()
+        self.assertEqual(self.consumer().read_all(), 0)
+        before = self.node.rss()
+        stalled = [self.in_long_response() for _ in range(4)]
+        self.assertLess(self.node.rss() - before, LONG_BYTES)
+        for _ in range(12):  # The node has fewer buffers for runs.
+            self.assertEqual(self.consumer().begin(8 * MIB), 0)
+        self.assertEqual(self.consumer().read_all(), 0)
+        for each in stalled:
+            each.finish()
+
+    def test_a_response_outlasts_the_deletion_of_its_segment(self):
+        self.given()
+        consumer, first = self.in_long_response(), self.node.segments()
+        backlog.delete_records(self.cluster.servers, TOPIC, self.backlog.end)
+        wait_for(lambda: set(first) - set(self.node.segments()))
+        self.backlog.write(self.cluster.servers, BYTES)  # New segments may reuse deleted files.
+        consumer.finish()
+        self.assertEqual(consumer.begin(), OFFSET_OUT_OF_RANGE)
+
+    def test_a_response_outlasts_its_topic(self):
+        self.given()
+        consumer = self.in_long_response()
+        self.lnc("topic", "delete", TOPIC, "--yes")
+        self.lnc("topic", "create", TOPIC, "--partitions", 1)
+        consumer.finish()
+        self.assertEqual(self.node.stop(), 0)
+
+    def test_a_node_stops_during_a_response(self):
+        self.given()
+        self.in_long_response()
+        self.assertEqual(self.node.stop(), 0)
+
+    def test_a_corrupted_batch_cuts_one_response_and_is_never_sent(self):
+        self.given()
+        backlog.flip_bit(self.node, TOPIC, 20 * MIB)
+        first = self.consumer()
+        self.assertRaises(ConnectionError, first.read_all)
+        self.assert_logged("event=fetch_response_aborted", self.node)
+        second = self.consumer(first.offset)
+        self.assertNotEqual(second.read_all(), 0)
+        read = sum(map(len, self.backlog.batches[:second.offset // backlog.RECORDS_PER_BATCH]))
+        self.assertIn(read, range(19 * MIB, 20 * MIB))
+        self.assertEqual(self.consumer(second.offset + backlog.RECORDS_PER_BATCH).read_all(), 0)
+
+    def test_zero_copy_sends_keep_their_bytes_while_buffers_are_reused(self):
+        self.given(LANCE_NETWORK_ZERO_COPY_SEND="true")
+        stalled = self.in_long_response()
+        self.in_long_response().close()
+        self.assertEqual(self.consumer().read_all(), 0)
+        stalled.finish()
+        if "event=zero_copy_send_ignored" in self.node.log():
+            self.skipTest("this kernel has no zero-copy send")
+        self.node.wait_metric("lance_zero_copy_sends_total", 1)
+        self.assertEqual(self.node.stop(), 0)
+
+
+class ThreeNodes(Scene):
+    NODES = 3
+
+    def test_a_response_outlasts_its_leader(self):
+        self.given()
+        consumer = self.in_long_response()
+        self.lnc("cluster", "transfer", f"{TOPIC}/0", 2)
+        self.backlog.write(self.cluster.servers, MIB)
+        consumer.finish()
+        self.assertIn(consumer.read_all(), (0, NOT_LEADER))  # A node forwards for a while.
+        self.assertEqual(self.consumer(consumer.offset, self.cluster[2]).read_all(), 0)
+
+
+if __name__ == "__main__":
+    harness.main()
