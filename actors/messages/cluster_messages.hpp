@@ -19,6 +19,7 @@
 #include "cluster/raft/membership.hpp"
 #include "cluster/raft/raft_message.hpp"
 #include "cluster/raft/raft_output.hpp"
+#include "runtime/received_bytes.hpp"
 #include "storage/format/sealed_run.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/cluster_commands.hpp"
@@ -92,7 +93,7 @@ inline constexpr std::uint64_t peer_untold_max = 256 * KiB;
 /// Broker to the storage actor of the log's shard: what members of groups on another node say.
 struct peer_message {
   cluster::message what;
-  std::vector<std::byte> beside; ///< of an append or a new start
+  runtime::received_bytes beside; ///< of an append or a new start
 };
 struct peer_messages {
   node_id from;

@@ -20,13 +20,17 @@ constexpr std::size_t reused_bytes_max = 16 * KiB;
 
 void peer_assembler::part::expect(std::size_t size) {
   bytes.clear();
-  if (bytes.capacity() < size)
-    bytes = runtime::take_spare_vector(size);
   length = size;
   there = 0;
 }
 
+void peer_assembler::part::reserve() {
+  if (bytes.capacity() < length)
+    bytes = runtime::take_spare_vector(length);
+}
+
 byte_span peer_assembler::part::room() {
+  reserve();
   if (there == bytes.size())
     bytes.resize(std::min(length, there + step_bytes));
   return byte_span{bytes}.subspan(there);
@@ -46,6 +50,7 @@ byte_span peer_assembler::room() {
 
 std::size_t peer_assembler::copy(byte_view bytes) {
   auto& filling = body_.whole() ? bulk_ : body_;
+  filling.reserve();
   if (head_there_ == head_.size() && filling.there == filling.bytes.size()) {
     bytes = bytes.first(std::min(bytes.size(), filling.length - filling.there));
     filling.bytes.insert(filling.bytes.end(), bytes.begin(), bytes.end());
@@ -81,6 +86,21 @@ result<std::optional<peer_frame>> peer_assembler::filled(std::size_t bytes) {
     return fail(errc::bad_frame);
   if (!bulk_.whole())
     return std::nullopt;
+  return end_frame();
+}
+
+std::optional<peer_frame> peer_assembler::lend(byte_view& bytes) {
+  const auto length = bulk_.length;
+  if (!body_holds_ || header_.kind != wire::peer_kind::append || bulk_.there > 0 ||
+      bytes.size() < length)
+    return std::nullopt;
+  auto frame = end_frame();
+  frame.lent_bulk = bytes.first(length);
+  bytes = bytes.subspan(length);
+  return frame;
+}
+
+peer_frame peer_assembler::end_frame() {
   body_holds_ = false;
   head_there_ = 0;
   return peer_frame{header_.kind, std::exchange(body_, {}).bytes, std::exchange(bulk_, {}).bytes};

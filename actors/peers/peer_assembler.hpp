@@ -21,6 +21,7 @@ struct peer_frame {
   wire::peer_kind kind{};
   std::vector<std::byte> body; ///< its sum holds
   std::vector<std::byte> bulk; ///< has none of its own
+  byte_view lent_bulk{};       ///< Replaces `bulk` after peer_assembler::lend().
 };
 
 class peer_assembler {
@@ -32,6 +33,8 @@ class peer_assembler {
   /// So many were put there, at most all of it. Answers with a frame as soon as it is whole.
   /// Errors: bad_frame, after which the stream means nothing.
   [[nodiscard]] result<std::optional<peer_frame>> filled(std::size_t bytes);
+  /// Completes an append without a copy if `bytes` begin with its whole bulk, and shortens them.
+  [[nodiscard]] std::optional<peer_frame> lend(byte_view& bytes);
 
   /// The body of the next frame uses the memory of a previous one, if that is small. The caller
   /// has not called filled() since it got that frame.
@@ -52,9 +55,12 @@ class peer_assembler {
     std::size_t there = 0;
 
     void expect(std::size_t size);
+    void reserve();
     [[nodiscard]] byte_span room();
     [[nodiscard]] bool whole() const noexcept { return there == length; }
   };
+
+  [[nodiscard]] peer_frame end_frame();
 
   std::array<std::byte, wire::peer_header_bytes> head_{};
   std::size_t head_there_ = 0;

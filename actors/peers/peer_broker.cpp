@@ -177,7 +177,7 @@ void peer_broker::take(byte_view bytes) {
 
 void peer_broker::take_frames(byte_view bytes) {
   while (stage_ == stage::greeting || stage_ == stage::open) {
-    auto frame = stream_.read(bytes);
+    auto frame = stream_.read(bytes, lent_buffer_ != nullptr);
     if (!frame && frame.error().code == errc::closed)
       insecure();
     else if (!frame)
@@ -195,27 +195,34 @@ void peer_broker::take_frames(byte_view bytes) {
 // place, and short frames come many in one read. CAF notices an error or the end with its next
 // read.
 void peer_broker::read_bulk() {
-  std::array<std::byte, short_frames_bytes> short_frames;
+  using frame_buffer = std::array<std::byte, short_frames_bytes>;
+  std::shared_ptr<frame_buffer> short_frames;
   bool was_long = false;
   for (std::size_t came = 0; stage_ == stage::open && descriptor_ >= 0 && came < bulk_turn_bytes;) {
     const auto place = stream_.room();
     const bool in_place = !place.empty();
+    if (!in_place && short_frames == nullptr)
+      short_frames = std::make_shared_for_overwrite<frame_buffer>();
     // A long frame is likely to follow a long one, and only its header should be copied.
     const auto room = in_place ? place
-                               : byte_span{short_frames}.first(was_long ? greeting_read_bytes
-                                                                        : short_frames_bytes);
+                               : byte_span{*short_frames}.first(was_long ? greeting_read_bytes
+                                                                         : short_frames_bytes);
     was_long = in_place;
     const auto bytes = receive_now(descriptor_, room);
     if (bytes == 0)
       return;
     came += bytes;
     metrics_.add(counter::peer_bytes_in, bytes);
-    if (!in_place)
+    if (!in_place) {
+      if (bytes >= short_frames_bytes / 2) // Fewer bytes must not keep the whole buffer.
+        lent_buffer_ = std::exchange(short_frames, nullptr);
       take_frames(room.first(bytes));
-    else if (auto frame = stream_.filled(bytes); !frame)
+      lent_buffer_.reset();
+    } else if (auto frame = stream_.filled(bytes); !frame) {
       return refuse(refusal_reason::malformed, "invalid frame");
-    else if (*frame)
+    } else if (*frame) {
       take(**frame);
+    }
     if (bytes < room.size())
       return;
   }
@@ -290,10 +297,12 @@ void peer_broker::take_messages(peer_frame& frame) {
   const auto shards = call_.routes->storage.size();
   heard_.resize(shards);
   heard_bytes_.resize(shards);
-  auto before = frame.body.size() + frame.bulk.size();
+  auto bulk = frame.lent_bulk.empty() ? runtime::received_bytes{std::move(frame.bulk)}
+                                      : runtime::received_bytes{frame.lent_bulk, lent_buffer_};
+  auto before = frame.body.size() + bulk.size();
   const auto deliver = [&](cluster::message& what) {
     const auto shard = what.log.value % shards;
-    heard_[shard].list.push_back({std::move(what), std::move(frame.bulk)});
+    heard_[shard].list.push_back({std::move(what), std::move(bulk)});
     heard_bytes_[shard] += std::exchange(before, sizeof(peer_message));
   };
   while (!reader.done()) {

@@ -154,6 +154,7 @@ class peer_broker final : public caf::io::broker {
   caf::io::connection_handle socket_;
   int descriptor_ = -1; // the scribe's; -1 once it is closed
   peer_stream stream_;
+  std::shared_ptr<const void> lent_buffer_; ///< Has the bytes that read_bulk() is parsing.
   stage stage_ = stage::greeting;
   std::uint64_t began_ns_ = 0; // this stage
   std::uint64_t said_ns_ = 0;

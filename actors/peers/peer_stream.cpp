@@ -12,13 +12,15 @@ namespace lance::actors {
 using runtime::tls_session;
 using runtime::tls_state;
 
-result<std::optional<peer_frame>> peer_stream::read(byte_view& bytes) {
+result<std::optional<peer_frame>> peer_stream::read(byte_view& bytes, bool lends) {
   while (!bytes.empty() || more_inside_) {
     std::size_t got = 0;
     if (tls_) {
       const auto room = assembler_.room();
       got = tls_->read(bytes, room);
       more_inside_ = got == room.size();
+    } else if (auto whole = lends ? assembler_.lend(bytes) : std::nullopt) {
+      return whole;
     } else {
       got = assembler_.copy(bytes);
       bytes = bytes.subspan(got);

@@ -31,7 +31,8 @@ class peer_stream {
   // -- in
   /// Takes bytes from the front (and shortens them) until a frame is whole; call again until there
   /// is none. Errors: bad_frame; closed (encryption failed or ended: see tls()).
-  [[nodiscard]] result<std::optional<peer_frame>> read(byte_view& bytes);
+  /// With `lends` a frame may point into the bytes.
+  [[nodiscard]] result<std::optional<peer_frame>> read(byte_view& bytes, bool lends = false);
   /// Without encryption, within a long frame: where the socket may put its next bytes. Else empty.
   [[nodiscard]] byte_span room();
   /// So many were put there. As read().

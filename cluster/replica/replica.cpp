@@ -8,7 +8,6 @@
 #include "runtime/check.hpp"
 #include "runtime/log.hpp"
 #include "runtime/plant.hpp"
-#include "runtime/spare_vectors.hpp"
 #include "storage/recovery/producer_recovery.hpp"
 
 namespace lance::cluster {
@@ -136,7 +135,7 @@ bool replica::rests() const noexcept {
          log_rests() && (core_->idle() || core_->follows_idle());
 }
 
-void replica::receive(moment at, message what, std::vector<std::byte> beside) {
+void replica::receive(moment at, message what, runtime::received_bytes beside) {
   at_ = at;
   if (is_resignation(what)) // It neither waits nor is dropped, because it ends a long wait.
     return core_->resigned(at, what.from, what.in_term);
@@ -146,6 +145,8 @@ void replica::receive(moment at, message what, std::vector<std::byte> beside) {
     ++counts_.messages_dropped;
     return;
   }
+  if (!waiting_.empty()) // A long queue must not keep a shared buffer for each message.
+    beside.detach();
   waiting_bytes_ += beside.size();
   waiting_.push_back({std::move(what), std::move(beside)});
   go_on();
@@ -411,7 +412,7 @@ bool replica::next_input() {
     return true;
   }
   return take_progress() || (feed_.has_reads() && take_read()) ||
-         ((!waiting_.empty() || incoming_.beside.capacity() > 0) && take_message()) ||
+         ((!waiting_.empty() || !incoming_.beside.empty()) && take_message()) ||
          (compaction_ && tend_compaction());
 }
 
@@ -476,8 +477,8 @@ bool replica::take_read() {
 bool replica::take_message() {
   // The log has copied the batches of the previous append. Their memory is freed while the CPU's
   // caches have it, and no follower keeps its last append.
-  if (incoming_.beside.capacity() > 0) {
-    runtime::return_spare_vector(std::move(incoming_.beside));
+  if (!incoming_.beside.empty()) {
+    incoming_.beside.release();
     incoming_ = {};
     batches_ = std::vector<batch_copy>{};
   }

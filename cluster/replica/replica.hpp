@@ -26,6 +26,7 @@
 #include "cluster/replica/open_replica.hpp"
 #include "cluster/replica/replica_feed.hpp"
 #include "cluster/replica/space_exception.hpp"
+#include "runtime/received_bytes.hpp"
 #include "storage/disk/ring.hpp"
 #include "storage/log/appender.hpp"
 
@@ -133,7 +134,7 @@ class replica final : private runtime::blocking_job {
   /// Nothing but heartbeats happens: to the log nothing at all.
   [[nodiscard]] bool rests() const noexcept;
   /// Of the log's group, for this node; `beside`: the batches of an append, what a rebase brings.
-  void receive(moment at, message what, std::vector<std::byte> beside);
+  void receive(moment at, message what, runtime::received_bytes beside);
   /// Gives back the buffer that a follower keeps for its next batch, if none came lately: there may
   /// be more logs than buffers, and one that gets none waits.
   void make_room();
@@ -264,7 +265,7 @@ class replica final : private runtime::blocking_job {
   enum class step : std::uint8_t { none, persist, reopen, write, tell, send, append, lead };
   struct waiting_message {
     message what;
-    std::vector<std::byte> beside;
+    runtime::received_bytes beside;
   };
   enum class deed : std::uint8_t { none, reopen, start_over, trim, compact, remote };
 

@@ -45,7 +45,7 @@ bool replica::has_space_for(const append& sent) {
                           std::ranges::any_of(core_->members().voters, is_down);
   urgent_ = copies_->state() == log_state::no_space && sent.from <= copies_->next_number() &&
             exception_.admits(
-                incoming_.beside, copies_->next_number(),
+                incoming_.beside.view(), copies_->next_number(),
                 catches_up ? batch_number{} : sent.committed_end,
                 sent.urgent || log_->producers().holds_readers() || policy_.compaction, at_.now_ns);
   return urgent_;
@@ -76,7 +76,7 @@ bool replica::usable() {
       core_->log().terms.end() == sent->from &&
       core_->log().terms.last_term() == sent->previous_term)
     previous_crc = copies_->last_header_crc();
-  auto taken = take_copies(policy_.log, *sent, incoming_.beside, previous_crc);
+  auto taken = take_copies(policy_.log, *sent, incoming_.beside.view(), previous_crc);
   if (!taken) {
     ++counts_.messages_refused;
     runtime::log(log_level::warning, "replica_batches_refused",
@@ -102,7 +102,7 @@ bool replica::misplaced() const {
 }
 
 bool replica::usable_rebase(const rebase& body) {
-  const byte_view beside = incoming_.beside;
+  const byte_view beside = incoming_.beside.view();
   const auto start = beside.size() < storage::log_start_bytes
                          ? fail(errc::bad_format)
                          : storage::decode_log_start(beside.first(storage::log_start_bytes));

@@ -86,7 +86,7 @@ void replica::take_compaction_message() {
     if (state.leader)
       state.leader->receive(what.from, *reply);
   } else {
-    state.copy.receive(what, std::move(incoming_.beside), at_.now_ns);
+    state.copy.receive(what, std::move(incoming_.beside.detach()), at_.now_ns);
   }
   owner_.wake(*this); // The message may have changed due_ns().
 }

@@ -118,7 +118,7 @@ void real_node::connect(node_id peer, std::uint32_t formats) {
       const auto frames = frames_of(what);
       process->to_storage().post(actors::peer_wrote{peer, number, frames.size()});
       for (auto& each : messages_in(frames, id, peer))
-        how_.send({std::move(each.what), {}, std::move(each.beside)});
+        how_.send({std::move(each.what), {}, std::move(each.beside.detach())});
     });
     process->to_storage().post(actors::peer_link{.peer = peer,
                                                  .lane = lane,

@@ -55,6 +55,26 @@ TEST_CASE("frames between nodes come out whole, wherever they were torn") {
   }
 }
 
+TEST_CASE("an append lends its batches only if all of them have arrived") {
+  const auto bulk = numbered_bytes(300);
+  const auto stream = frame(peer_kind::append, numbered_bytes(20), bulk);
+  peer_assembler given;
+  given.greeted();
+  auto rest = byte_view{stream};
+  while (rest.size() > bulk.size()) {
+    REQUIRE_FALSE(given.lend(rest));
+    const auto copied = given.copy(rest);
+    REQUIRE(given.filled(copied));
+    rest = rest.subspan(copied);
+  }
+  auto part = rest.first(bulk.size() - 1);
+  CHECK_FALSE(given.lend(part));
+  const auto lent = given.lend(rest).value().lent_bulk;
+  CHECK(lent.data() == byte_view{stream}.last(bulk.size()).data());
+  CHECK(lent.size() == bulk.size());
+  CHECK(rest.empty());
+}
+
 TEST_CASE("the largest frame between nodes takes memory as its bytes come") {
   const auto bulk = numbered_bytes(wire::peer_bulk_bytes_max);
   const auto stream = frame(peer_kind::append, numbered_bytes(wire::peer_body_bytes_max), bulk);

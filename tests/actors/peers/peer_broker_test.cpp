@@ -143,7 +143,7 @@ TEST_CASE("messages, the largest appends and forwarded frames cross between node
         CHECK(each.what.log.value % 2 == shard);
         CHECK((each.what.from == node_id{1} && each.what.to == node_id{2}));
         if (each.what.log == log_id{4})
-          CHECK(each.beside == batch);
+          CHECK(std::ranges::equal(each.beside.view(), batch));
         else
           CHECK(std::get<cluster::beat>(each.what.body).round == each.what.log.value);
         ++messages;
@@ -190,7 +190,7 @@ TEST_CASE("shared batches arrive in their frames, between those that were copied
     std::size_t count = 0;
     for (const auto& heard : all.messages)
       for (const auto& each : heard.second.list) {
-        intact = intact && each.beside == (count % 2 == 0 ? small : large);
+        intact = intact && std::ranges::equal(each.beside.view(), count % 2 == 0 ? small : large);
         ++count;
       }
     return count == 2 * rounds;
@@ -223,7 +223,8 @@ TEST_CASE("each shard's pair carries its messages, also to a node with fewer sha
     std::size_t count = 0;
     for (const auto& [shard, what] : all.messages)
       for (const auto& each : what.list)
-        if (each.what.log.value % 3 == shard && (each.beside.empty() || each.beside == batch))
+        if (each.what.log.value % 3 == shard &&
+            (each.beside.empty() || std::ranges::equal(each.beside.view(), batch)))
           ++count;
     return count == 8;
   }));

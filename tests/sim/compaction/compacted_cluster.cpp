@@ -141,7 +141,7 @@ void compacted_cluster::receiving(actors::peer_message& message) {
   if (!std::holds_alternative<cluster::piece_reply>(message.what.body))
     return;
   if (!message.beside.empty() && world_.fault(12)) {
-    message.beside[world_.random.below(message.beside.size())] ^= std::byte{1};
+    message.beside.detach()[world_.random.below(message.beside.size())] ^= std::byte{1};
     world_.count(counted::corrupted_piece);
   }
   if (world_.fault(4)) // The node dies at one of the steps of the copy, or of the new start.

@@ -21,7 +21,7 @@ std::vector<actors::peer_message> messages_in(byte_view frames, node_id from, no
     const auto body = rest.subspan(wire::peer_header_bytes, header.body_bytes);
     const auto bulk = rest.subspan(wire::peer_header_bytes + body.size(), header.bulk_bytes);
     for (cluster::message_reader reader{body, from, to}; !reader.done();)
-      found.push_back({reader.next().value(), {bulk.begin(), bulk.end()}});
+      found.push_back({reader.next().value(), std::vector(bulk.begin(), bulk.end())});
     rest = rest.subspan(wire::peer_header_bytes + body.size() + bulk.size());
   }
   return found;
