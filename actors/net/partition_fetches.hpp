@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/net/partition_fetch.hpp"
+#include "runtime/block_cache.hpp"
 #include "wire/fetch_partitions.hpp"
 
 namespace lance::actors {
@@ -32,7 +33,7 @@ struct fetched_partitions {
   };
   std::span<const asked_partition> asked;
   std::vector<std::uint32_t> refused; ///< those with a refusal
-  std::vector<shard_answer> shards;
+  std::vector<shard_answer, runtime::block_allocator<shard_answer>> shards;
   std::vector<node_answer> nodes;
   /// By number, of a fetch by record: what the shards here last said of partitions, read or not.
   std::span<const std::optional<record_range>> ends;
