@@ -163,6 +163,11 @@ def apache_kafka(directory: str) -> Iterator[Target]:
         yield kafka_target(kafka)
 
 
+def measured_share(ended: Figures) -> float:
+    """Work after a run also serves the records of the warm-up, whose share does not count."""
+    return ended["records"] / (ended["records"] + ended["warm_up_records"])
+
+
 def timed_sync() -> tuple[float, float]:
     """Writes the page cache to the disk, and returns the seconds and the CPU seconds of that."""
     kernel, own, began = kernel_threads(), time.thread_time(), time.monotonic()
@@ -241,14 +246,19 @@ class Loader:
         produced = ended["records"] * load.record_bytes
         if produced == 0:
             sys.exit(f"{target.servers} acknowledged no record within {load.seconds} s")
+        if load.final_sync and len(target.pids) > 1:
+            # A follower may lag at full speed. The work that it has put off is part of the cost.
+            before, threads = target.cpu_seconds(), kernel_threads()
+            target.settle(self._directory)
+            own += measured_share(ended) * (target.cpu_seconds() - before)
+            kernel += measured_share(ended) * kernel_seconds_since(threads)
         figures |= {"mb_s": produced / 1e6 / ended["seconds"],
                     "cpu_s_per_gb": (own + kernel) / produced * 1e9,
                     "process_s_per_gb": own / produced * 1e9,
                     "kernel_s_per_gb": kernel / produced * 1e9,
                     "process_bytes_per_byte": own_bytes / produced}
         if load.final_sync:
-            # The sync also writes the records of the warm-up, whose share does not count.
-            share = ended["records"] / (ended["records"] + ended["warm_up_records"])
+            share = measured_share(ended)
             seconds, cpu = timed_sync()
             figures |= {"synced_mb_s": produced / 1e6 / (ended["seconds"] + share * seconds),
                         "synced_cpu_s_per_gb": (own + kernel + share * cpu) / produced * 1e9}
