@@ -4,10 +4,12 @@
 #include <cstring>
 #include <numeric>
 
+#include "actors/messages/limits.hpp"
 #include "runtime/check.hpp"
 #include "storage/compaction/compacted_list.hpp"
 #include "storage/log/remote_part.hpp"
 #include "wire/byte_layout.hpp"
+#include "wire/kafka/marker_batch.hpp"
 
 namespace lance::actors {
 
@@ -38,6 +40,21 @@ bool lacks_chunk(const auto& found) noexcept {
 
 bool is_remote(byte_offset offset, const storage::log& log) noexcept {
   return log.remote() != nullptr && offset < log.remote()->border().offset;
+}
+
+// A very short batch cannot be streamed. Its response must not copy a long run after it.
+result<bool> precedes_long_run(storage::log& log, const storage::located_batch& batch,
+                               batch_number end) {
+  if (wire::kafka::fits_padded_abort(batch.entry.payload_length) || log.compacted() != nullptr)
+    return false;
+  const storage::run_limits limits{.end = end, .payload_bytes = MiB, .buffer_bytes = MiB};
+  return log.segment_of(batch.number)
+      .and_then([&](const auto& in) {
+        return storage::plan_run(log, in, batch_number{batch.number.value + 1}, limits);
+      })
+      .map([](const auto& next) {
+        return !next.blocked && next.run.payload_bytes >= 2 * storage::run_pool::disk_bytes_min;
+      });
 }
 
 } // namespace
@@ -421,11 +438,20 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
   auto end = begin;
   reply_->start_record = std::max(found->entry.first_record, visible_.first);
   const auto in_term = reply_->records.in_term = found->entry.in_term;
-  if (wanted.streamed_bytes > 0 && visible.value >= begin.value + storage::run_pool::disk_bytes_min)
+  std::size_t most_batches = batches_max;
+  if (wanted.streamed_bytes > 0 &&
+      visible.value >= begin.value + storage::run_pool::disk_bytes_min) {
     if (const auto streams = plan_runs(*found); !streams || *streams)
       return streams.map([](bool) { return plan{}; });
+    const auto leaves_alone =
+        piece == nullptr ? precedes_long_run(*log_, *found, visible_.next) : false;
+    if (storage::is_loading(leaves_alone))
+      return tl::unexpected{leaves_alone.error()};
+    if (leaves_alone.value_or(false))
+      most_batches = 1;
+  }
   auto in = piece != nullptr ? storage::remote::pinned_chunk::as_segment(piece) : nullptr;
-  while (entries_.size() < batches_max) {
+  while (entries_.size() < most_batches) {
     const auto& entry = found->entry;
     if (entry.in_term != in_term && wanted.formats) // a reply tells one term
       break;

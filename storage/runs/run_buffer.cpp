@@ -67,7 +67,7 @@ result<batch_header> run_buffer::next_header(byte_view bytes, std::uint64_t posi
       header->number.value != run_.first.value + starts_.size() - 1 ||
       header->first_record != starts_.back().record || header->in_term != run_.in_term ||
       (header->flags & (record_batch | control | sparse | lost)) != record_batch ||
-      header->payload_length < wire::kafka::batch_head_bytes ||
+      !wire::kafka::fits_padded_abort(header->payload_length) ||
       position + header->image_bytes() > run_.file_end)
     header = fail(errc::corrupt);
   return header;
@@ -92,8 +92,6 @@ bool run_buffer::verify(log* from) {
     const auto payload = rest.subspan(batch_header_bytes, header->payload_length);
     if (wire::checksum(header->payload_sum(), payload) != header->payload_crc &&
         !runtime::planted(runtime::plant::rot_unseen))
-      return false;
-    if (has_no_records(payload) && !wire::kafka::fits_padded_abort(payload.size()))
       return false;
     slices_.push_back(payload);
     end_batch(*header);
@@ -136,8 +134,6 @@ bool run_buffer::borrow_batch(log& from, std::uint64_t& position, byte_span& roo
   };
   copy(byte_view{headers}.subspan(batch_header_bytes));
   const bool is_rewritten = has_no_records(slices_.back());
-  if (is_rewritten && !wire::kafka::fits_padded_abort(header->payload_length))
-    return false;
   const auto end = position + header->image_bytes();
   for (position += headers.size(); position < end;) {
     auto bytes = from.in_memory(segment_, position);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "wire/kafka/marker_batch.hpp"
-#include "wire/kafka/record_batch.hpp"
 
 namespace lance::storage {
 
@@ -13,11 +12,7 @@ namespace {
 // then has a marker of the same length in its place.
 result<bool> keeps_its_length(log& from, const located_batch& batch, bool includes_aborted) {
   const auto& entry = batch.entry;
-  constexpr std::uint64_t record_bytes_min = 7;
-  const bool may_have_records =
-      entry.payload_length >= wire::kafka::batch_head_bytes + entry.record_count * record_bytes_min;
-  if (!entry.record_batch || entry.sparse ||
-      !(may_have_records || wire::kafka::fits_padded_abort(entry.payload_length)))
+  if (!entry.record_batch || entry.sparse || !wire::kafka::fits_padded_abort(entry.payload_length))
     return false;
   if (!entry.transactional || includes_aborted)
     return true;

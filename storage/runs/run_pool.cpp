@@ -145,6 +145,9 @@ result<> run_pool::plan(log& from, const located_batch& first, run_limits limits
     is_blocked = planned ? planned->blocked : !is_loading(planned);
     if (!planned || planned->run.payload_bytes == 0 || planned->run.in_term != first.entry.in_term)
       break;
+    // A corrupted index entry may have passed for a control batch.
+    if (planned->run.first_record != (bytes == 0 ? first.entry.first_record : to.back().end_record))
+      break;
     at = planned->run.end;
     bytes += planned->run.payload_bytes;
     next.payload_bytes -= std::min(next.payload_bytes, planned->run.payload_bytes);

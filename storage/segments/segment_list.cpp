@@ -133,7 +133,12 @@ result<located_batch> segment_list::find_offset(byte_offset offset) {
     return fail(errc::offset_out_of_range);
   if (const auto opened = open(*in); !opened)
     return tl::unexpected(opened.error());
-  return remember(*in, located(**in, (*in)->index().find_offset(offset)));
+  const auto at = (*in)->index().find_offset(offset);
+  // A corrupted entry must not look like a gap, at which a consumer would reset its offset.
+  if (!at && !(*in)->index().failed() && offset < (*in)->facts().end_offset)
+    if (auto next = first_from(offset); !next)
+      return next;
+  return remember(*in, located(**in, at));
 }
 
 result<located_batch> segment_list::find_start(byte_offset offset) {
@@ -153,7 +158,11 @@ result<located_batch> segment_list::find_record(record_number record) {
     return fail(errc::offset_out_of_range);
   if (const auto opened = open(*in); !opened)
     return tl::unexpected(opened.error());
-  return remember(*in, located(**in, (*in)->index().find_record(record)));
+  const auto at = (*in)->index().find_record(record);
+  if (!at && !(*in)->index().failed() && record < (*in)->facts().end_record)
+    if (auto next = first_from(record); !next)
+      return next;
+  return remember(*in, located(**in, at));
 }
 
 // Gaps are legal here, so a reader would not notice if a corrupted entry had led the search past

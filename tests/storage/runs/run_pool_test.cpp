@@ -34,10 +34,10 @@ struct streamed_log {
       append();
   }
 
-  void append(std::uint16_t flags = batch_flag::record_batch, bool is_blank = false) {
+  void append(std::uint16_t flags = batch_flag::record_batch, bool is_blank = false,
+              std::size_t bytes = batch_bytes) {
     const bool is_marker = (flags & batch_flag::marker) != 0;
-    auto& payload =
-        stored.emplace_back(testing::payload_of(stored.size(), is_marker ? 78 : batch_bytes));
+    auto& payload = stored.emplace_back(testing::payload_of(stored.size(), is_marker ? 78 : bytes));
     wire::kafka::batch_head head{.last_offset_delta = batch_records - 1,
                                  .records = is_blank ? 0 : std::int32_t{batch_records}};
     wire::kafka::seal_batch(payload, head);
@@ -149,6 +149,9 @@ TEST_CASE("a run ends before a batch that cannot leave as it is stored", "[runs]
   streamed_log log{2};
   SECTION("LWP records") {
     log.append(0);
+  }
+  SECTION("a batch that no marker could replace") {
+    log.append(batch_flag::record_batch, true, 76);
   }
   SECTION("an aborted batch") {
     constexpr auto flags = batch_flag::record_batch | batch_flag::transactional;
