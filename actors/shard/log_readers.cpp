@@ -503,6 +503,13 @@ void log_readers::fetched(fetcher& by) {
     shard_.metrics.add(counter::read_bytes, bytes);
   } else if (!reply.done && reply.refusal == errc::corrupt) {
     shard_.metrics.add(counter::errors_checksum);
+    // Kafka's consumers end at CORRUPT_MESSAGE. They retry this error until an intact replica
+    // leads.
+    constexpr std::size_t rebuilding_voters = 3;
+    if (const auto* data = by.request().fetch();
+        data != nullptr && data->streamed_bytes > 0 &&
+        log->replica.core().members().voters.size() >= rebuilding_voters)
+      reply.refusal = errc::io_failed;
   }
   if (by.log()->damage().has_news())
     shard_.damage->damage_changed(*by.log());
