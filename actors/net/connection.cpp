@@ -394,10 +394,11 @@ bool connection::sweep(std::uint64_t now_ns, std::uint64_t idle_limit_ns, scarci
   const bool hoards = wanted.memory && sending_ && now_ns - send_began_ns_ > contended_reader_ns &&
                       held_bytes() > pending_bytes_min;
   // A client may have sent hundreds of fetches in advance, which a node that stops cannot all
-  // serve.
+  // serve. Neither can it wait for a long response to a slow consumer.
   constexpr std::uint64_t queued_reads_ns = 3 * s_in_ns;
-  const bool delays_stop = draining_ && replies_.awaits_body() && !inputs_.empty() &&
-                           now_ns > parting_ns_ + queued_reads_ns;
+  const bool delays_stop =
+      draining_ && ((replies_.awaits_body() && !inputs_.empty()) || body_.window() != nullptr) &&
+      now_ns > parting_ns_ + queued_reads_ns;
   if (!stuck_out && !stuck_in && !idle && !hoards && !delays_stop)
     return false;
   close();

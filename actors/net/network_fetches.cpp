@@ -63,6 +63,8 @@ bool network_actor::fetch(connection& from, const wire::fetch_partitions_request
     return request(from, {wire::seal(wire::control_header(code), kind, piece), kind, {&piece, 1}});
   }
   note_request(from, code);
+  if (counts(from) && options_.quotas->limits(quota_book::way::fetch))
+    extra_bytes = 0; // The debt of a long response would stop all consumers of its quota.
   begin_fetch(from, wanted, extra_bytes, from.client.followers.has_value());
   return true;
 }

@@ -8,7 +8,7 @@ from tests.system.lib.harness import MIB
 from tests.system.lib.waiting import wait_for
 
 TOPIC, BYTES = "backlog", 72 * MIB
-OFFSET_OUT_OF_RANGE, NOT_LEADER = 1, 6
+OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, NOT_LEADER = 1, 2, 6
 STREAMED = "lance_streamed_read_bytes_total"
 # A response of this length is longer than the buffers of both sockets and of the node.
 LONG_BYTES = 24 * MIB
@@ -105,8 +105,30 @@ class OneNode(Scene):
 
     def test_a_node_stops_during_a_response(self):
         self.given()
-        self.in_long_response()
-        self.assertEqual(self.node.stop(), 0)
+        consumer = self.in_long_response()
+        self.node.process.terminate()
+        wait_for(lambda: consumer.skip(100_000), equals=0, every=0.1, seconds=harness.STOP_SECONDS)
+        self.assertEqual(self.node.wait(), 0)
+
+    def test_a_new_quota_shortens_the_next_response(self):
+        self.given()
+        consumer = self.in_long_response()
+        self.lnc("quota", "set", "client:other", "--fetch", "1MiB")
+
+        def next_length():
+            consumer.finish()
+            consumer.offset = 0
+            consumer.begin()
+            return consumer.length
+
+        wait_for(next_length, lambda length: length < LONG_BYTES)
+
+    def test_a_batch_that_the_index_calls_a_control_batch_is_not_skipped(self):
+        self.given()
+        self.assertEqual(self.consumer().begin(1), 0)  # The node has checked the index now.
+        backlog.flip_bit(self.node, TOPIC, 64 * 70 + 31, ending=".idx", mask=128)
+        consumer = self.consumer()
+        self.assertEqual(wait_for(consumer.read_all, lambda error: error != CORRUPT_MESSAGE), 0)
 
     def test_a_corrupted_batch_cuts_one_response_and_is_never_sent(self):
         self.given()
@@ -115,7 +137,7 @@ class OneNode(Scene):
         self.assertRaises(ConnectionError, first.read_all)
         self.assert_logged("event=fetch_response_aborted", self.node)
         second = self.consumer(first.offset)
-        self.assertNotEqual(second.read_all(), 0)
+        self.assertEqual(second.read_all(), CORRUPT_MESSAGE)
         read = sum(map(len, self.backlog.batches[:second.offset // backlog.RECORDS_PER_BATCH]))
         self.assertIn(read, range(19 * MIB, 20 * MIB))
         self.assertEqual(self.consumer(second.offset + backlog.RECORDS_PER_BATCH).read_all(), 0)
@@ -142,7 +164,7 @@ class ThreeNodes(Scene):
         self.backlog.write(self.cluster.servers, MIB)
         consumer.finish()
         self.assertIn(consumer.read_all(), (0, NOT_LEADER))  # A node forwards for a while.
-        self.assertEqual(self.consumer(consumer.offset, self.cluster[2]).read_all(), 0)
+        wait_for(self.consumer(consumer.offset, self.cluster[2]).read_all, equals=0)
 
 
 if __name__ == "__main__":

@@ -26,11 +26,11 @@ def batch_kinds():
             for size in (10, 300, 5_000, 20_000, 60_000, 100_000, 150_000)]
 
 
-def flip_bit(node, topic, position):
+def flip_bit(node, topic, position, ending=".lnc", mask=8):
     """Corrupts the first segment of the topic."""
-    path = next(each for each in node.segments() if f"/{topic}/" in each)
+    path = next(each for each in node.segments(ending) if f"/{topic}/" in each)
     with pathlib.Path(path).open("r+b", buffering=0) as file:
-        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, position)[0] ^ 8]), position)
+        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, position)[0] ^ mask]), position)
         os.fsync(file.fileno())
 
 
@@ -101,6 +101,13 @@ class Consumer:
             raise ConnectionError("the node has closed the connection")
         error, self.length = layout.unpack(front)
         return error
+
+    def skip(self, size):
+        """Returns how many of so many bytes have arrived."""
+        try:
+            return len(self._file.read(size))
+        except ConnectionError:
+            return 0
 
     def finish(self):
         """Checks all bytes that arrive. Like Kafka's clients it takes no record of a cut response."""
