@@ -24,7 +24,7 @@ vector_store& spare_vector_store() {
 std::vector<std::byte> take_spare_vector(std::size_t bytes) {
   std::vector<std::byte> taken;
   auto capacity = bytes;
-  if (bytes >= spare_vector_bytes_min) {
+  if (bytes >= spare_vector_bytes_min && bytes <= spare_vectors_bytes / 2) {
     // With four capacities for each power of two, a vector grows by at most a quarter.
     capacity = align_up(bytes, std::bit_floor(bytes) / 4);
     auto& store = spare_vector_store();
