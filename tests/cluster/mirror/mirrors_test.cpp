@@ -379,7 +379,7 @@ TEST_CASE_METHOD(linked_tables, "access state: only the operator lets rights fol
     REQUIRE(order(verb::give_back) == "");
     REQUIRE(write(moved(state::returning, step::holding, 2)) == "");
     REQUIRE(write(moved(state::forwarding, step::none)) == "");
-    resumes = !fails_over;
+    resumes = true;
   }
   SECTION("the option is switched on") {
     change_link([](auto& link) { link.acls = true; });
