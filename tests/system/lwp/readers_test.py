@@ -254,14 +254,14 @@ class Pools(Test):
         node = self.node()
         client = self.line(node)
         client.create("t")
-        client.produce("t", [0], batch(bytes(MIB - 1024)), 20)
+        client.produce("t", [0], batch(bytes(3 * MIB // 2)), 14)  # A run cannot hold these.
 
         def batches_for(each):
             return len(client.fetch({"t": {0: 0}}, each=each)["t", 0][2])
 
         self.assertEqual(batches_for(1), 1)  # The first batch exceeds any limit.
         # Answers are shorter while a previous one has its buffers, or while the shard writes.
-        wait_for(lambda: batches_for(50 * MIB), lambda value: value > 4)
+        wait_for(lambda: batches_for(50 * MIB), lambda value: value > 2)
         self.assert_buffers_return(node)
         lengths = []
         for _ in range(2):
@@ -274,7 +274,7 @@ class Pools(Test):
         node = self.node()
         writer = self.line(node)
         writer.create("t", 4)
-        writer.produce("t", range(4), batch(bytes(100_000)))
+        writer.produce("t", range(4), batch(bytes(20_000)))  # Longer ones need no reply buffer.
         stuck = hold_all_reply_buffers(self, node, 40)
         for partitions in (1, 4):
             leaves = self.line(node)
@@ -314,7 +314,7 @@ def hold_all_reply_buffers(test, node, readers):
 
 
 class SharedMemory(Test):
-    """Long record batches leave from the read cache, and short ones between them are copied."""
+    """Long and short record batches leave from the memory into which the disk has read them."""
 
     def given(self, backend="auto"):
         """Returns a node whose batches are only on disk, and the batches as consumers get them."""
@@ -369,6 +369,8 @@ class SharedMemory(Test):
             file.write(bytes(100))
             file.flush()
             os.fsync(file.fileno())
+        with self.assertRaises((struct.error, ConnectionError)):  # The streamed response is cut.
+            self.read_until(self.line(node), 0, 10)
         line = self.line(node)
         for _ in range(2):
             self.assertTrue(self.read_until(line, 0, 10) == batches[:10])
