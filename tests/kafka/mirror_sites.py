@@ -352,12 +352,12 @@ class Site(Endpoint):
         assert outcome.code > 0, f"lnc {' '.join(map(str, words))} did not fail: {outcome}"
         return outcome.text + outcome.errors
 
-    def source_flags(self, source: Endpoint) -> list[str]:
+    def source_flags(self, source: Endpoint, credentials: str = "old") -> list[str]:
         """Returns the flags with which a link reaches the source, and saves its credentials."""
         if not (token := getattr(source, "token", "")):
             return ["--from", source.servers]
-        self.save_credentials("old", mechanism="SCRAM-SHA-256", user=ROOT, password=token)
-        return ["--from", source.servers, "--credentials", "old"]
+        self.save_credentials(credentials, mechanism="SCRAM-SHA-256", user=ROOT, password=token)
+        return ["--from", source.servers, "--credentials", credentials]
 
     def follow(self, link: str, source: Endpoint, topics: str, *flags: object) -> None:
         self.lnc("mirror", "create", link, *self.source_flags(source), "--topics", topics, *flags)

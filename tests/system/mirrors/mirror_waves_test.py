@@ -154,7 +154,7 @@ class Groups(Waves):
         self.check()
 
 
-class Rights(Waves):
+class SecuredPair(Waves):
     SECURE_SOURCE = SECURE_SITE = True
 
     def tearDown(self):
@@ -166,28 +166,16 @@ class Rights(Waves):
         self.assertIn(code, (0, 4))
         return code == 0
 
-    def test_a_topic_keeps_its_rights_at_its_cutover(self):
-        self.fill()
-        self.source.create(later := self.name + "-later")
-        self.source.grant(by_prefix := acl("shop", "Write", TOPIC, self.name, PREFIXED))
-        self.follow("--acls")
-        self.operate("cutover", "--force")
-        self.source.revoke(by_prefix)
-        self.source.grant(acl("guest", "Write", TOPIC, self.name, PREFIXED))
-        (revocation,) = [each for each in self.commands() if self.name in each]
-        self.assertEqual([self.may(self.site, user, "produce", topic) for user in ("shop", "guest")
-                          for topic in (self.name, later)], [True, False, False, True])
-        self.site.lnc(*revocation)
-        self.assertNotIn(revocation, self.commands())
-        self.assertFalse(self.may(self.site, "shop", "produce", self.name))
 
+class TwoLinks(SecuredPair):
     def follow_with_two_links(self, second_source):
         """Returns a prefixed ACL of the first source, which matches the topics of both links."""
         self.fill()
         second_source.create(second := self.name + "-b")
         self.source.grant(by_prefix := acl("guest", "Write", TOPIC, self.name, PREFIXED))
         for name, source in ((self.name, self.source), (second, second_source)):
-            self.site.follow(name, source, name, "--acls")
+            self.site.lnc("mirror", "create", name, *self.site.source_flags(source, name),
+                          "--topics", name, "--acls")
             self.site.wait_copied(name)
         self.addCleanup(self.site.lnc, "mirror", "set", second, "--no-acls")
         return by_prefix
@@ -211,6 +199,23 @@ class Rights(Waves):
         other.start()
         self.follow_with_two_links(other)
         self.assertEqual(self.writable_after_both_copies(), [True, False])
+
+
+class Rights(SecuredPair):
+    def test_a_topic_keeps_its_rights_at_its_cutover(self):
+        self.fill()
+        self.source.create(later := self.name + "-later")
+        self.source.grant(by_prefix := acl("shop", "Write", TOPIC, self.name, PREFIXED))
+        self.follow("--acls")
+        self.operate("cutover", "--force")
+        self.source.revoke(by_prefix)
+        self.source.grant(acl("guest", "Write", TOPIC, self.name, PREFIXED))
+        (revocation,) = [each for each in self.commands() if self.name in each]
+        self.assertEqual([self.may(self.site, user, "produce", topic) for user in ("shop", "guest")
+                          for topic in (self.name, later)], [True, False, False, True])
+        self.site.lnc(*revocation)
+        self.assertNotIn(revocation, self.commands())
+        self.assertFalse(self.may(self.site, "shop", "produce", self.name))
 
     def test_a_return_restores_no_revoked_right(self):
         self.fill()
@@ -396,7 +401,7 @@ class Records(Waves):
     def test_a_return_names_the_records_that_the_source_has_deleted(self):
         self.fill()
         self.follow()
-        self.operate("cutover", "--force", "--no-fence")
+        self.operate("cutover", "--force", "--fence", "none")
         self.site.commit(self.name, self.name, 4)
         self.source.lnc("topic", "delete-records", self.name, "--partition", 0, "--before", 8, "--yes")
         self.assertIn("its offset 4", self.site.refused("mirror", "rollback", self.name, self.name))
@@ -407,7 +412,7 @@ class Records(Waves):
     def test_a_late_return_of_a_compacted_topic_needs_force(self):
         self.source.lnc("topic", "create", self.name, "--setting", "cleanup.policy=compact")
         self.follow()
-        self.operate("cutover", "--force", "--no-fence")
+        self.operate("cutover", "--force", "--fence", "none")
         words = ("mirror", "return", self.name, self.name, "--renumber")
         self.site.lnc(*words, "--dry-run")
         self.site.lnc("topic", "set", self.name, "--setting", "delete.retention.ms=1")
