@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "cluster/mirror/catalog_acls.hpp"
 #include "cluster/mirror/return_reading.hpp"
+#include "wire/compaction_settings.hpp"
 
 namespace lance::cluster::mirror {
 
@@ -42,9 +44,9 @@ std::int64_t fork_time_ms(const wire::mirror_topic& row) noexcept {
 
 bool may_lack_tombstones(const wire::mirror_topic& row, const wire::topic_settings& settings,
                          std::int64_t now_ms) {
-  const auto kept_ms = wire::number_in(wire::value_of(settings, "delete.retention.ms"));
-  return wire::value_of(settings, "cleanup.policy").find("compact") != std::string_view::npos &&
-         now_ms - fork_time_ms(row) >= kept_ms.value_or(0);
+  const auto compaction = wire::compaction_settings_of(settings);
+  return compaction && std::cmp_greater_equal(now_ms - fork_time_ms(row),
+                                              compaction->delete_retention_ns / ms_in_ns);
 }
 
 std::set<wire::acl> acls_on(const std::string& topic, const std::set<grant>& grants, bool denials) {
