@@ -439,8 +439,9 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
   reply_->start_record = std::max(found->entry.first_record, visible_.first);
   const auto in_term = reply_->records.in_term = found->entry.in_term;
   std::size_t most_batches = batches_max;
-  if (wanted.streamed_bytes > 0 &&
-      visible.value >= begin.value + storage::run_pool::disk_bytes_min) {
+  constexpr auto run_bytes_min = storage::run_pool::disk_bytes_min;
+  if (wanted.streamed_bytes > 0 && visible.value >= begin.value + run_bytes_min &&
+      std::max(wanted.streamed_bytes, found->entry.payload_length) >= run_bytes_min) {
     if (const auto streams = plan_runs(*found); !streams || *streams)
       return streams.map([](bool) { return plan{}; });
     const auto leaves_alone =

@@ -124,7 +124,8 @@ result<> run_pool::plan(log& from, const located_batch& first, run_limits limits
     return {};
   const bool is_cached = !from.in_memory(in->facts().id, first.entry.position).empty();
   const auto bytes_min = is_cached ? cached_bytes_min : disk_bytes_min;
-  if (first.entry.position + bytes_min > from.written_end(*in))
+  if (first.entry.position + bytes_min > from.written_end(*in) ||
+      (limits.payload_bytes < bytes_min && first.entry.payload_length < bytes_min))
     return {};
   limits.buffer_bytes = buffers_.buffer_bytes();
   const auto before = to.size();
