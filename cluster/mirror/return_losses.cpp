@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <utility>
 
 #include "cluster/mirror/catalog_acls.hpp"
 #include "cluster/mirror/return_reading.hpp"
@@ -44,9 +43,9 @@ std::int64_t fork_time_ms(const wire::mirror_topic& row) noexcept {
 
 bool may_lack_tombstones(const wire::mirror_topic& row, const wire::topic_settings& settings,
                          std::int64_t now_ms) {
-  const auto compaction = wire::compaction_settings_of(settings);
-  return compaction && std::cmp_greater_equal(now_ms - fork_time_ms(row),
-                                              compaction->delete_retention_ns / ms_in_ns);
+  constexpr std::int64_t default_ms = wire::compaction_settings{}.delete_retention_ns / ms_in_ns;
+  const auto kept_ms = wire::number_in(wire::value_of(settings, "delete.retention.ms"));
+  return wire::is_compacted(settings) && now_ms - fork_time_ms(row) >= kept_ms.value_or(default_ms);
 }
 
 std::set<wire::acl> acls_on(const std::string& topic, const std::set<grant>& grants, bool denials) {
