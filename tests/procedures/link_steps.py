@@ -116,9 +116,10 @@ def check_status(stage: Stage) -> None:
     """The check passes unless a failover has left records at the source."""
     preconditions.link(stage)
     model = stage.model
-    # An own group with a member at the source may count as split.
+    # An own group with a member at the source may count as split. A member there that reads an own
+    # topic gets no more records, which the check reports too.
     stage.stop(*(each for each in model.applications
-                 if each.side == SOURCE and not each.must_wait()))
+                 if each.side == SOURCE and (not each.must_wait() or each.partitions(OWN))))
     lost = [topic.name for topic in model.topics_in(OWN) if topic.partitions[0].lost]
     if model.topics_in(*MIRRORED) and not model.link.access_follows:
         lost.append("ceased to follow")
