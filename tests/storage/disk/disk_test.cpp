@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <thread>
 #include <unistd.h>
 
 #include "runtime/descriptor.hpp"
@@ -123,6 +124,19 @@ struct whole_read final : read_request {
   }
   result<std::size_t> outcome;
   bool done = false;
+};
+
+/// A manual clock is for one thread. For other threads this view of it stands still.
+struct lane_clock final : runtime::clock {
+  [[nodiscard]] std::uint64_t wall_ns() const noexcept override { return seen().wall_ns(); }
+  [[nodiscard]] std::uint64_t steady_ns() const noexcept override { return seen().steady_ns(); }
+  [[nodiscard]] const runtime::manual_clock& seen() const noexcept {
+    return std::this_thread::get_id() == lane ? *moving : still;
+  }
+
+  const runtime::manual_clock* moving = nullptr;
+  runtime::manual_clock still;
+  std::thread::id lane = std::this_thread::get_id();
 };
 
 } // namespace
@@ -405,6 +419,7 @@ TEST_CASE("a log appends, rolls, restarts and reads on the real disk", "[disk][t
   SKIP_WITHOUT(here, which)
   INFO(name_of(which));
   const bool off_lane = level == durability::fsync; // slow deeds on their own thread, or inline
+  lane_clock shared_clock;
   runtime::blocking_thread slow{[](void*) {}, nullptr};
   auto how = on_disk();
   how.policy.level = level;
@@ -415,6 +430,8 @@ TEST_CASE("a log appends, rolls, restarts and reads on the real disk", "[disk][t
                     const bool delivered = slow.deliver();
                     return here.drive() || delivered;
                   }};
+  shared_clock.moving = &bench.clock;
+  bench.environment().clock = &shared_clock;
   if (off_lane)
     bench.environment().helper = &slow;
   if (here.ring != nullptr)
