@@ -129,6 +129,7 @@ class OneNode(Scene):
         backlog.flip_bit(self.node, TOPIC, 64 * 70 + 31, ending=".idx", mask=128)
         consumer = self.consumer()
         self.assertEqual(wait_for(consumer.read_all, lambda error: error != CORRUPT_MESSAGE), 0)
+        self.assert_logged("event=index_rebuilt", self.node)
 
     def test_a_corrupted_batch_cuts_one_response_and_is_never_sent(self):
         self.given()

@@ -20,10 +20,10 @@ LENGTH_END, EPOCH_END = 12, 16  # The broker writes the fields of a batch up to 
 
 @functools.cache
 def batch_kinds():
-    """There are few, because Python takes long for a checksum."""
+    """There are few, because Python takes long for a checksum. None has a size that is not streamed."""
     rng, now = random.Random(harness.seed()), time.time_ns() // 1_000_000
     return [records.batch([rng.randbytes(size + rng.randrange(size)) for _ in range(RECORDS_PER_BATCH)], now)
-            for size in (10, 300, 5_000, 20_000, 60_000, 100_000, 150_000)]
+            for size in (20, 300, 5_000, 20_000, 60_000, 100_000, 150_000)]
 
 
 def flip_bit(node, topic, position, ending=".lnc", mask=8):
