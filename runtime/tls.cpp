@@ -16,6 +16,7 @@
 #include <tuple>
 
 #include "runtime/check.hpp"
+#include "runtime/copy_bytes.hpp"
 #include "runtime/pem_text.hpp"
 #include "runtime/saved_text.hpp"
 #include "runtime/types.hpp"
@@ -767,7 +768,7 @@ std::size_t tls_session::write(byte_view& plain, std::span<const byte_view>& fol
     } else {
       auto* end = packed.begin();
       while (end != packed.end() && !plain.empty())
-        end = std::ranges::copy(take(static_cast<std::size_t>(packed.end() - end)), end).out;
+        end = copy_bytes(take(static_cast<std::size_t>(packed.end() - end)), end);
       record = {packed.begin(), end};
     }
     used += write(record, cipher.subspan(used));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/check.hpp"
+#include "runtime/copy_bytes.hpp"
 #include "runtime/spare_vectors.hpp"
 
 namespace lance::actors {
@@ -57,7 +58,7 @@ std::size_t peer_assembler::copy(byte_view bytes) {
   } else {
     const auto to = room();
     bytes = bytes.first(std::min(bytes.size(), to.size()));
-    std::ranges::copy(bytes, to.begin());
+    runtime::copy_bytes(bytes, to.data());
   }
   return bytes.size();
 }

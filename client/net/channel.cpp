@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstring>
 
+#include "runtime/copy_bytes.hpp"
 #include "wire/fetch_partitions.hpp"
 
 namespace lance::client {
@@ -149,7 +150,7 @@ void channel::leave_buffer(std::size_t wanted) {
     left_.erase(free);
   if (next->size() < size)
     next->resize(size);
-  std::ranges::copy(rest, next->begin() + front_bytes);
+  runtime::copy_bytes(rest, next->data() + front_bytes);
   if (left_.size() < buffers_left_max)
     left_.push_back(buffer_);
   buffer_ = std::move(next);

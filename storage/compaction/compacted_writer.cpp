@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "runtime/check.hpp"
+#include "runtime/copy_bytes.hpp"
 #include "storage/format/index.hpp"
 
 namespace lance::storage {
@@ -44,7 +45,7 @@ result<> compacted_writer::add(const batch_image& batch) {
   buffer_.reserve(buffered_bytes() + header.image_bytes(), buffered_bytes());
   auto* const image = buffer_.data() + buffered_bytes();
   encode(header, previous_.header_crc, image);
-  std::ranges::copy(batch.payload, image + batch_header_bytes);
+  runtime::copy_bytes(batch.payload, image + batch_header_bytes);
   previous_ = header;
 
   if (is_first) {

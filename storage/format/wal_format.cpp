@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "runtime/copy_bytes.hpp"
 #include "wire/byte_layout.hpp"
 #include "wire/checksum.hpp"
 
@@ -100,7 +101,7 @@ std::vector<std::byte> encode(const deferred_run& run) {
   store_le(bytes.data() + 8, run.log.value);
   store_le(bytes.data() + 12, static_cast<std::uint32_t>(run.position));
   std::ranges::copy(encode_wal_segment(run.segment), bytes.data() + 16);
-  std::ranges::copy(run.bytes, bytes.data() + deferred_run_header_bytes);
+  runtime::copy_bytes(run.bytes, bytes.data() + deferred_run_header_bytes);
   store_le(bytes.data() + summed, wire::castagnoli({bytes.data(), summed}));
   return bytes;
 }

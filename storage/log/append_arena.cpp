@@ -1,9 +1,9 @@
 #include "storage/log/append_arena.hpp"
 
 #include <algorithm>
-#include <cstring>
 
 #include "runtime/check.hpp"
+#include "runtime/copy_bytes.hpp"
 
 namespace lance::storage {
 
@@ -60,7 +60,7 @@ void append_arena::write(byte_view bytes, std::vector<image_chunk>& chunks) {
       used_ = 0;
     }
     const auto some = std::min<std::uint64_t>(bytes.size(), buffer_.size() - used_);
-    std::memcpy(buffer_.data() + used_, bytes.data(), some);
+    runtime::copy_with_prefetch(bytes.first(some), buffer_.data() + used_);
     if (chunks.empty() || chunks.back().buffer.data() != buffer_.data() ||
         chunks.back().offset + chunks.back().length != used_)
       chunks.push_back({buffer_.share(), position_, static_cast<std::uint32_t>(used_), 0});

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "runtime/check.hpp"
+#include "runtime/copy_bytes.hpp"
 #include "runtime/plant.hpp"
 #include "storage/log/block_load.hpp"
 #include "storage/remote/chunk_cache.hpp"
@@ -497,9 +498,8 @@ std::uint64_t read_operation::progress::verify_load() {
     if (each.file_end() > load.end() || from->damage().confirmed(number))
       break;
     std::array<std::byte, batch_header_bytes> bytes;
-    load.visit(each.position, each.payload_position(), [to = bytes.data()](byte_view some) mutable {
-      to = std::ranges::copy(some, to).out;
-    });
+    load.visit(each.position, each.payload_position(),
+               [to = bytes.data()](byte_view some) mutable { to = runtime::copy_bytes(some, to); });
     const auto stored = header_in(bytes, {number, each}, std::exchange(before, each.header_crc));
     if (!stored || stored->has(batch_flag::lost))
       break;

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "runtime/check.hpp"
+#include "runtime/copy_bytes.hpp"
 #include "runtime/plant.hpp"
 #include "storage/log/log.hpp"
 #include "storage/segments/image_cache.hpp"
@@ -140,7 +141,7 @@ bool run_buffer::borrow_batch(log& from, std::uint64_t& position, byte_span& roo
     if (!std::exchange(extends_slice, true))
       slices_.emplace_back(room.first(0));
     slices_.back() = {slices_.back().data(), slices_.back().size() + bytes.size()};
-    std::ranges::copy(bytes, room.begin());
+    runtime::copy_bytes(bytes, room.data());
     room = room.subspan(bytes.size());
   };
   copy(byte_view{headers}.subspan(batch_header_bytes));

@@ -4,6 +4,7 @@
 #include <array>
 #include <limits>
 
+#include "runtime/copy_bytes.hpp"
 #include "wire/checksum.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/marker_batch.hpp"
@@ -345,8 +346,7 @@ result<batch_head> batch_builder::finish(codec with) {
     if (!packed)
       return tl::unexpected{packed.error()};
     if (packed->size() < records.size()) {
-      std::ranges::copy(*packed,
-                        to_.begin() + static_cast<std::ptrdiff_t>(begin_ + batch_head_bytes));
+      runtime::copy_bytes(*packed, to_.data() + begin_ + batch_head_bytes);
       to_.resize(begin_ + batch_head_bytes + packed->size());
       head_.compression = with;
     }
