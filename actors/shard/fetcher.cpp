@@ -491,7 +491,7 @@ result<fetcher::plan> fetcher::plan_segments(byte_offset from) {
 }
 
 result<bool> fetcher::plan_runs(const storage::located_batch& first) {
-  if (runs_ == nullptr || piece != nullptr || log_->compacted() != nullptr)
+  if (runs_ == nullptr || log_->compacted() != nullptr)
     return false;
   auto permit = reply_->run_permit != nullptr ? reply_->run_permit : runs_->permit_response();
   if (permit == nullptr)
@@ -501,13 +501,14 @@ result<bool> fetcher::plan_runs(const storage::located_batch& first) {
   auto bytes = fetch().streamed_bytes;
   if (request_->turn_ns != 0) // A turn beside producers pays for no more.
     bytes = std::min(bytes, fetched_bytes_max);
+  const storage::run_limits limits{.end = visible_.next,
+                                   .payload_bytes = bytes,
+                                   .whole_first = fetch().whole_first,
+                                   .includes_aborted =
+                                       request_->isolation == wire::isolation::uncommitted};
   const auto planned =
-      runs_->plan(*log_, first,
-                  {.end = visible_.next,
-                   .payload_bytes = bytes,
-                   .whole_first = fetch().whole_first,
-                   .includes_aborted = request_->isolation == wire::isolation::uncommitted},
-                  fetch().runs_ahead, runs);
+      piece != nullptr ? runs_->plan_chunk(*log_, *piece, first, limits, fetch().runs_ahead, runs)
+                       : runs_->plan(*log_, first, limits, fetch().runs_ahead, runs);
   if (runs.size() == before)
     return planned.map([] { return false; });
   reply_->run_permit = std::move(permit);
@@ -515,6 +516,8 @@ result<bool> fetcher::plan_runs(const storage::located_batch& first) {
   for (const auto& each : std::span{runs}.subspan(before))
     streamed_bytes_ += each.payload_bytes;
   reply_->next = byte_offset{first.entry.offset.value + streamed_bytes_};
+  if (piece != nullptr)
+    piece->note_read(reply_->next);
   reply_->batch_count = static_cast<std::uint32_t>(runs.back().end.value - first.number.value);
   return true;
 }

@@ -502,8 +502,10 @@ void log_readers::fetched(fetcher& by) {
     watch_sent_records(*log, by.request(), reply);
     answer_uploaded_end(*log, by.request(), reply);
   }
-  if (reply.done && by.piece && by.begin_offset() < by.end_offset())
-    load_ahead(by);
+  if (reply.done && by.piece && by.planned_runs() > 0)
+    load_ahead(by, byte_offset{reply.next.value - by.streamed_bytes()}, reply.next);
+  else if (reply.done && by.piece && by.begin_offset() < by.end_offset())
+    load_ahead(by, by.begin_offset(), by.end_offset());
   if (reply.done && is_follower_read(*log, by.request()))
     shard_.metrics.add(counter::follower_read_bytes, read_bytes + by.streamed_bytes());
   if (by.planned_runs() > 0) {

@@ -144,7 +144,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   void watch_chunk(shard_log& log, log_watches::entry& one, bool is_missing);
   [[nodiscard]] bool watch_again(log_id id, bool tells_failures);
   void keep_unread_chunks(log_watches::watch& fetch);
-  void load_ahead(const fetcher& by);
+  void load_ahead(const fetcher& by, byte_offset begin, byte_offset end);
   void repeat_requests(std::uint64_t now_ns);
   void request_chunk(const storage::remote::chunk_request& wanted);
   [[nodiscard]] std::optional<errc> refusal_for(const storage::remote::chunk_request& wanted) const;

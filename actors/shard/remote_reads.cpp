@@ -158,11 +158,11 @@ void log_readers::keep_unread_chunks(log_watches::watch& fetch) {
 
 // The trailers of the next segments come early, or each new segment would stop the chunks ahead for
 // two round trips.
-void log_readers::load_ahead(const fetcher& by) {
+void log_readers::load_ahead(const fetcher& by, byte_offset begin, byte_offset end) {
   auto* const part = by.log()->remote();
   if (part == nullptr)
     return;
-  const auto requests = part->requests_ahead(by.begin_offset(), by.end_offset());
+  const auto requests = part->requests_ahead(begin, end);
   if (requests.empty() || by.request().fetch()->max_bytes < consumer_fetch_bytes_min)
     return;
   for (const auto& each : requests)

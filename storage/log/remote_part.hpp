@@ -104,6 +104,8 @@ class remote_part final : public front_part {
   [[nodiscard]] remote::manifest_job make_job(batch_number start) const;
   void finish(remote::manifest_job& job);
 
+  bool run_failed = false; ///< Like segment::run_failed, for all chunks.
+
  private:
   using trailer_pointer = std::shared_ptr<const remote::segment_trailer>;
   using requested_place = decltype(remote::chunk_request::place);

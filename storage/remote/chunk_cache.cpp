@@ -53,12 +53,23 @@ std::optional<std::size_t> chunk_request::chunk_in(const segment_trailer& traile
 
 pinned_chunk::pinned_chunk(chunk_cache& cache, chunk_load which, std::uint64_t file_number,
                            std::shared_ptr<const mapping> index)
-    : cache_(cache), which_(std::move(which)), file_number_(file_number), index_(std::move(index)) {
-}
+    : cache_(cache), which_(std::move(which)), file_number_(file_number),
+      index_file_(std::move(index)), index_(index_file_) {}
 
 pinned_chunk::~pinned_chunk() {
   opened_.reset();
-  cache_.unpin(*this);
+  if (is_pin_)
+    cache_.unpin(*this);
+}
+
+std::shared_ptr<pinned_chunk> pinned_chunk::without_pin() const {
+  LANCE_CHECK(files_ != nullptr);
+  auto made = std::make_shared<pinned_chunk>(cache_, which_, file_number_, index_file_);
+  made->is_pin_ = false;
+  made->files_ = files_;
+  made->use(loads_);
+  made->opened_.emplace(facts(), made->index_);
+  return made;
 }
 
 // All pins of a chunk share the cached pages of its index.

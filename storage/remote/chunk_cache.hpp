@@ -97,6 +97,11 @@ class pinned_chunk {
   [[nodiscard]] result<> finish_opening();
   /// Returns the chunk as a closed segment, which keeps the pin alive.
   [[nodiscard]] static std::shared_ptr<segment> as_segment(const std::shared_ptr<pinned_chunk>& of);
+  /// Returns the chunk without a pin, after open(). Once its own finish_opening() has succeeded,
+  /// it stays readable, also after an eviction. Any thread may destroy it.
+  [[nodiscard]] std::shared_ptr<pinned_chunk> without_pin() const;
+  /// Each load of a chunk has another number.
+  [[nodiscard]] std::uint64_t file_number() const noexcept { return file_number_; }
   /// Records that the chunk was read up to this offset.
   void note_read(byte_offset end) noexcept { read_to_ = end; }
   /// Evicts a chunk whose files are corrupted or unreadable.
@@ -108,6 +113,8 @@ class pinned_chunk {
   chunk_cache& cache_;
   chunk_load which_;
   std::uint64_t file_number_;
+  bool is_pin_ = true;
+  std::shared_ptr<const mapping> index_file_;
   mapped_index index_;
   std::optional<segment> opened_;
   disk* files_ = nullptr;

@@ -35,8 +35,9 @@ result<planned_run> plan_run(log& from, const std::shared_ptr<segment>& in, batc
   while (first.value + 1 < end.value && entry_at(first.value).control)
     ++first.value;
   run.first = run.end = first;
-  run.previous_crc =
-      first == facts.id.first ? chain_seed(from.id(), first) : entry_at(first.value - 1).header_crc;
+  run.previous_crc = first == facts.id.first
+                         ? limits.chunk_crc.value_or(chain_seed(from.id(), first))
+                         : entry_at(first.value - 1).header_crc;
   const auto front = entry_at(first.value);
   run.file_begin = run.file_end = front.position;
   run.first_record = run.end_record = front.first_record;

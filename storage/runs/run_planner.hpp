@@ -4,6 +4,8 @@
 // The function runs on the log's thread, and never waits for the disk.
 #pragma once
 
+#include <optional>
+
 #include "storage/log/log.hpp"
 #include "storage/runs/batch_run.hpp"
 
@@ -15,6 +17,8 @@ struct run_limits {
   std::uint64_t buffer_bytes = 0;  ///< The run's blocks must fit into this.
   bool whole_first = false;        ///< The first batch may exceed `payload_bytes`.
   bool includes_aborted = false;   ///< The reader uses read_uncommitted.
+  /// A chunk of the remote part continues this checksum; a segment begins its own chain.
+  std::optional<std::uint32_t> chunk_crc{};
 };
 
 struct planned_run {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/log/remote_part.hpp"
+
 namespace lance::storage {
 
 namespace {
@@ -13,6 +15,10 @@ constexpr std::uint64_t operations_per_run = 4;
 /// The index entries of one plan take at most an eighth of their cache, and of a lane's turn.
 constexpr std::uint64_t planned_batches_max = 16'384;
 constexpr std::uint64_t unused_run_ns = 1 * s_in_ns;
+/// Each open chunk takes a descriptor. Further chunks are not streamed.
+constexpr std::size_t open_chunks_max = 32;
+/// A fetch that waits for a slow disk must find its chunk again.
+constexpr std::uint64_t opening_chunk_ns = 60 * s_in_ns;
 
 } // namespace
 
@@ -64,7 +70,8 @@ struct run_pool::load final : read_request, queued_read {
 
   void end(result<> how) {
     outcome = how;
-    run.in->run_failed = run.in->run_failed || !how;
+    if (!how)
+      home.note_failure(run);
     run.in.reset();
     used_ns = home.now_ns_;
     answer_waiters();
@@ -76,7 +83,7 @@ struct run_pool::load final : read_request, queued_read {
     for (auto& each : std::exchange(waiters, {})) {
       const auto slices = outcome ? buffer->slices_of(each.wanted) : std::span<const byte_view>{};
       if (slices.empty()) {
-        each.wanted.in->run_failed = true;
+        home.note_failure(each.wanted);
         each.then(outcome ? fail(errc::corrupt) : tl::unexpected{outcome.error()});
       } else {
         each.then(run_bytes{std::move(each.permit), buffer, slices});
@@ -111,6 +118,13 @@ log* run_pool::log_of(const batch_run& run) const {
                                                                                       : nullptr;
 }
 
+void run_pool::note_failure(const batch_run& run) {
+  run.in->run_failed = true;
+  auto* const from = find_log_(run.log);
+  if (from != nullptr && from->remote() != nullptr && run.first < from->border())
+    from->remote()->run_failed = true;
+}
+
 run_pool::load* run_pool::find(const std::shared_ptr<segment>& in, batch_number number) noexcept {
   const auto found =
       std::ranges::find_if(loads_, [&](const auto& each) { return each->has(in, number); });
@@ -120,8 +134,38 @@ run_pool::load* run_pool::find(const std::shared_ptr<segment>& in, batch_number 
 result<> run_pool::plan(log& from, const located_batch& first, run_limits limits, std::size_t ahead,
                         std::vector<batch_run>& to) {
   const auto in = from.segment_of(first.number).value_or(nullptr);
-  if (in == nullptr)
+  return in != nullptr ? plan_in(from, in, first, limits, ahead, to) : result<>{};
+}
+
+result<> run_pool::plan_chunk(log& from, const remote::pinned_chunk& chunk,
+                              const located_batch& first, run_limits limits, std::size_t ahead,
+                              std::vector<batch_run>& to) {
+  const auto number = chunk.file_number();
+  // A fetch of many logs, which reads nothing ahead, would keep too many files open.
+  if (ahead == 0 || from.remote()->run_failed || !first.entry.record_batch ||
+      (chunks_.size() == open_chunks_max && !chunks_.contains(number)))
     return {};
+  auto& kept = chunks_[number];
+  if (kept.chunk == nullptr)
+    kept.chunk = chunk.without_pin();
+  const auto opened = kept.chunk->finish_opening();
+  kept.until_ns = now_ns_ + (is_loading(opened) ? opening_chunk_ns : unused_run_ns);
+  if (!opened)
+    return is_loading(opened) ? opened : result<>{};
+  limits.chunk_crc = chunk.chunk().previous_crc;
+  const auto before = to.size();
+  const auto planned =
+      plan_in(from, remote::pinned_chunk::as_segment(kept.chunk), first, limits, ahead, to);
+  if (is_loading(planned))
+    kept.until_ns = now_ns_ + opening_chunk_ns;
+  else if (to.size() > before && to.back().end == chunk.facts().end_number())
+    chunks_.erase(number);
+  return planned;
+}
+
+result<> run_pool::plan_in(log& from, const std::shared_ptr<segment>& in,
+                           const located_batch& first, run_limits limits, std::size_t ahead,
+                           std::vector<batch_run>& to) {
   const bool is_cached = !from.in_memory(in->facts().id, first.entry.position).empty();
   const auto bytes_min = is_cached ? cached_bytes_min : disk_bytes_min;
   if (first.entry.position + bytes_min > from.written_end(*in) ||
@@ -223,6 +267,7 @@ void run_pool::read(const batch_run& run, std::int32_t leader_epoch, runtime::pe
 
 void run_pool::tick(std::uint64_t now_ns) {
   now_ns_ = now_ns;
+  std::erase_if(chunks_, [=](const auto& each) { return now_ns >= each.second.until_ns; });
   std::erase_if(loads_, [=](const auto& each) {
     if (!each->has_ended() || now_ns < each->used_ns + unused_run_ns)
       return false;

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 
 #include "runtime/permit_pool.hpp"
@@ -48,6 +49,11 @@ class run_pool {
   /// plan. Errors: loading.
   [[nodiscard]] result<> plan(log& from, const located_batch& first, run_limits limits,
                               std::size_t ahead, std::vector<batch_run>& to);
+  /// Like plan(), within a chunk of the remote part. The runs hold its file but not its pin, so a
+  /// slow consumer does not keep other chunks out of the cache.
+  [[nodiscard]] result<> plan_chunk(log& from, const remote::pinned_chunk& chunk,
+                                    const located_batch& first, run_limits limits,
+                                    std::size_t ahead, std::vector<batch_run>& to);
 
   /// Errors: corrupt, io_failed, exhausted. After the first two the segment gets no more runs.
   using receiver = std::function<void(result<run_bytes>)>;
@@ -55,14 +61,22 @@ class run_pool {
   /// the pool.
   void read(const batch_run& run, std::int32_t leader_epoch, runtime::permit permit, receiver then);
 
-  /// Frees the runs that no consumer has asked for lately.
+  /// Frees the runs and chunks that no consumer has asked for lately.
   void tick(std::uint64_t now_ns);
   /// Returns the log and the start of the oldest load that has not ended.
   [[nodiscard]] std::optional<std::pair<log_id, std::uint64_t>> oldest_load() const noexcept;
 
  private:
   struct load;
+  struct open_chunk {
+    std::shared_ptr<remote::pinned_chunk> chunk;
+    std::uint64_t until_ns = 0;
+  };
 
+  [[nodiscard]] result<> plan_in(log& from, const std::shared_ptr<segment>& in,
+                                 const located_batch& first, run_limits limits, std::size_t ahead,
+                                 std::vector<batch_run>& to);
+  void note_failure(const batch_run& run);
   [[nodiscard]] load* find(const std::shared_ptr<segment>& in, batch_number number) noexcept;
   [[nodiscard]] load* begin_load(const batch_run& run);
   [[nodiscard]] log* log_of(const batch_run& run) const;
@@ -73,8 +87,9 @@ class run_pool {
   reader& disk_;
   std::function<log*(log_id)> find_log_;
   runtime::permit_pool permits_;
-  std::vector<std::unique_ptr<load>> loads_; ///< The oldest one is first.
-  std::uint64_t now_ns_ = 0;                 ///< The time of the last tick.
+  std::vector<std::unique_ptr<load>> loads_;   ///< The oldest one is first.
+  std::map<std::uint64_t, open_chunk> chunks_; ///< By their file numbers.
+  std::uint64_t now_ns_ = 0;                   ///< The time of the last tick.
 };
 
 } // namespace lance::storage

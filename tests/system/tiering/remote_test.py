@@ -220,6 +220,31 @@ class Reads(Shared):
                          what="two listings of the cache agree", seconds=HANG_SECONDS)
         self.assertLessEqual(sum(sizes.values()), CACHE_BYTES)
 
+    def test_chunks_are_streamed_and_a_corrupted_one_is_loaded_again(self):
+        topic = self.topic("streamed", {})
+        for _ in range(96):
+            values = topic.values(4, 32_768)
+            topic.note(self.site.write(topic.name, values), values)
+        topic.set(TIERED).wait_freed()
+        self.site.restart()
+        topic.require(self.site.records(topic.name))
+        self.assertGreater(self.node.metrics().value("lance_streamed_read_bytes_total"), 11 * MIB)
+
+        chunks = [each for each in pathlib.Path(self.node.data_dir).glob("remote-cache/*")
+                  if each.stat().st_size > MIB]
+        self.assertGreater(len(chunks), 1)
+        for each in chunks:
+            with each.open("r+b") as file:
+                file.seek(MIB)
+                file.write(b"rot")
+
+        def read():  # The node closes the connection at the first corrupted batch.
+            with contextlib.suppress(ConnectionError):
+                return self.site.records(topic.name)
+            return []
+
+        topic.require(wait_for(read, what="the topic is readable", seconds=HANG_SECONDS))
+
     def test_a_tee_a_mirror_and_a_backup_copy_the_remote_part(self):
         site, topic = self.site, self.topic("source")
         add_objects(1, topic)
