@@ -67,7 +67,7 @@ class recovering {
                               batch_number settled_end);
 
  private:
-  result<> begin(batch_number end);
+  result<> begin(batch_number start, batch_number end);
   result<> take_closed(const segment_facts& facts);
   result<> take(file& data, const segment_facts& facts, const index_view& index);
   result<> write_anew(batch_number end);
@@ -85,7 +85,8 @@ class recovering {
 
 result<recovered_producers> recovering::run(std::span<const std::shared_ptr<segment>> segments,
                                             batch_number end) {
-  if (const auto begun = begin(end); !begun)
+  const auto start = segments.empty() ? end : segments.front()->facts().id.first;
+  if (const auto begun = begin(start, end); !begun)
     return tl::unexpected(begun.error());
   bool read_closed = false;
   for (const auto& each : segments) {
@@ -119,17 +120,19 @@ result<recovered_producers> recovering::run(std::span<const std::shared_ptr<segm
   return recovered_producers{std::move(table_), std::move(owed_), saved_, std::move(unreadable_)};
 }
 
-result<> recovering::begin(batch_number end) {
+// A fenced log does not write `producers`, so retention may have passed that snapshot.
+result<> recovering::begin(batch_number start, batch_number end) {
   for (const auto name : {layout::producers_name, layout::first_producers_name}) {
     auto snapshot = read_snapshot(door_, path_in(directory_, name), log_, end);
     if (!snapshot)
       return tl::unexpected(snapshot.error());
-    if (*snapshot) {
+    if (*snapshot && (*snapshot)->end >= known_) {
       known_ = (*snapshot)->end;
       table_ = std::move((*snapshot)->table);
-      return {};
+      if (known_ >= start)
+        return {};
     }
-    if (formats_ && door_.exists(path_in(directory_, name)))
+    if (!*snapshot && formats_ && door_.exists(path_in(directory_, name)))
       if (const auto gone = door_.remove(path_in(directory_, name)); !gone)
         return gone;
   }

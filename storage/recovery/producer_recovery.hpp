@@ -33,9 +33,9 @@ struct recovered_producers {
 /// Of the log that has these segments and ends at `end`. The segments are intact and durable; the
 /// last one has its index in memory if it is active. After closed segments had to be read, the file
 /// is written again: retention may delete them, and the next start need not read them. A file that
-/// does not fit this log is deleted, because it would hide later batches below its end. Without
-/// `producers` the table begins with `producers.start`. `formats`: the level that may be written.
-/// Errors: io_failed.
+/// does not fit this log is deleted, because it would hide later batches below its end. If
+/// `producers` is missing or ends before the segments, the table begins with `producers.start`.
+/// `formats`: the level that may be written. Errors: io_failed.
 result<recovered_producers> recover_producers(disk& door, const std::string& directory, log_id log,
                                               std::span<const std::shared_ptr<segment>> segments,
                                               batch_number end,

@@ -284,6 +284,25 @@ TEST_CASE("a replicated log knows of dropped batches also when its tail is cut",
   CHECK(here.judged(6, 1) == producer_verdict::duplicate);
 }
 
+TEST_CASE("a snapshot that retention has passed hides no later batch of a producer",
+          "[producers]") {
+  producers_world here;
+  here.send(5, 1);
+  here.end_segment();
+  const auto older = here.door.content(file_name);
+  here.send(5, 2);
+  here.end_segment();
+  REQUIRE(write_producers(here.door, directory, older)); // as after a failed close
+  const std::vector dropped{std::make_shared<segment>(here.bench.log().segment_at(0)),
+                            std::make_shared<segment>(here.bench.log().segment_at(1))};
+  REQUIRE(keep_producers(here.door, directory, log_id{7}, dropped, batch_number{3}));
+  here.send_unstamped(1);
+  REQUIRE(*here.bench.log().drop_segments_before(batch_number{3}) == 2);
+  here.restart();
+  CHECK(here.judged(5, 2) == producer_verdict::duplicate);
+  CHECK(here.judged(5, 3) == producer_verdict::fresh);
+}
+
 TEST_CASE("what is kept of producers grows with what is dropped", "[producers]") {
   producers_world here;
   for (std::uint64_t sequence = 1; sequence <= 4; ++sequence) {
