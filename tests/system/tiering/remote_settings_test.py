@@ -80,7 +80,7 @@ class RefusedLeader(Settings):
     def test_a_leader_that_the_store_refuses_hands_over_until_it_is_admitted_again(self):
         store = self.enterContext(s3_server.Server())
         proxy = self.enterContext(s3_proxy.Proxy(store))
-        site = self.start(3, store.section(),
+        site = self.start(3, store.section(allow_plaintext=True),
                           {"LANCE_REMOTE_ENDPOINT": store.settings(via=proxy)["endpoint"]})
         topic = self.topic("orders", TIERED, leader=3).write().wait_freed()
 
