@@ -347,6 +347,38 @@ void real_member::note_acknowledged(const raft& group) {
   }
 }
 
+namespace {
+
+// Returns the entries from the log's start on, up to the first one that cannot be read. A lookup
+// in a closed segment waits for a load, so such entries come from the index file.
+std::vector<storage::index_entry> entries_of(storage::log& log, sim_disk& door,
+                                             const std::string& directory) {
+  std::vector<storage::index_entry> entries;
+  for (std::size_t at = 0; at < log.segment_count(); ++at) {
+    const auto facts = log.segment_at(at);
+    if (facts.id.first.value != log.start_number().value + entries.size())
+      break;
+    const auto path = storage::layout::join(directory, storage::layout::index_name(facts.id));
+    const auto closed =
+        storage::layout::join(directory, storage::layout::closed_name(facts.id, facts.last_ns));
+    const auto file =
+        door.exists(closed) && door.exists(path) ? door.content(path) : std::vector<std::byte>{};
+    const storage::encoded_index index{
+        byte_view{file}.subspan(std::min(file.size(), storage::index_header_bytes))};
+    for (std::uint64_t i = 0; i < facts.batches; ++i) {
+      if (i < index.size())
+        entries.push_back(index.entry(i));
+      else if (const auto found = log.find_number(batch_number{facts.id.first.value + i}))
+        entries.push_back(found->entry);
+      else
+        return entries;
+    }
+  }
+  return entries;
+}
+
+} // namespace
+
 void real_member::opened(replica& who) {
   owner_->opened(who);
   if (std::exchange(replica_, &who) == nullptr)
@@ -367,10 +399,8 @@ void real_member::opened(replica& who) {
   const auto moods = std::exchange(door.rates, {});
   disk.start = log->start_number();
   disk.batches.clear();
-  for (auto number = disk.start; number < log->durable_next(); ++number.value) {
-    const auto found = log->find_number(number);
-    const auto* known =
-        found ? registry_.holds(number, found->entry.in_term, found->entry.header_crc) : nullptr;
+  for (const auto& entry : entries_of(*log, door, hosted().directory)) {
+    const auto* known = registry_.holds(disk.end(), entry.in_term, entry.header_crc);
     if (known == nullptr)
       break;
     disk.batches.push_back(*known);
