@@ -4,7 +4,6 @@
 #include <array>
 #include <limits>
 
-#include "runtime/copy_bytes.hpp"
 #include "wire/checksum.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/marker_batch.hpp"
@@ -346,7 +345,7 @@ result<batch_head> batch_builder::finish(codec with) {
     if (!packed)
       return tl::unexpected{packed.error()};
     if (packed->size() < records.size()) {
-      runtime::copy_bytes(*packed, to_.data() + begin_ + batch_head_bytes);
+      std::copy_n(packed->data(), packed->size(), to_.data() + begin_ + batch_head_bytes);
       to_.resize(begin_ + batch_head_bytes + packed->size());
       head_.compression = with;
     }
