@@ -453,6 +453,12 @@ open_replicated_log(const storage::log_environment& environment,
   const auto end = (*opened)->durable_next();
   if ((*opened)->border() == end) // The front part has the segment, which waits for its trim.
     return opened;
+  const auto state =
+      read_state(*environment.door, path_in(policy.directory, layout::replica_name), policy.log);
+  if (!state)
+    return tl::unexpected(state.error());
+  if (*state && (*state)->start == end) // A trim was interrupted, and drops only closed segments.
+    return opened;
   opened->reset();
   const auto reopened =
       storage::cut_log(*environment.door, policy.directory, {policy.log, end, end, term{}});

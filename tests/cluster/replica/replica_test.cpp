@@ -882,6 +882,24 @@ TEST_CASE("what stood before the log's start is known after a restart") {
   here.lead();
 }
 
+TEST_CASE("an interrupted trim of all segments is finished after a restart") {
+  replica_bench here{alone};
+  here.start();
+  here.lead();
+  here.append(1000);
+  here.one->log()->end_segment(here.ingestion->end_segment().value());
+  here.settle();
+  const auto end = here.one->log()->durable_next();
+  const auto trimmed = replica_state::at(here.policy.log, end, term{1}, {{}, alone});
+  REQUIRE(write_replica_state(here.door, log_place, trimmed));
+  here.lose_power();
+  here.start();
+  CHECK(here.one->log()->start_number() == end);
+  here.lead();
+  here.append(500);
+  CHECK(here.committed > end);
+}
+
 TEST_CASE("without that it takes no part") {
   replica_bench here{alone};
   here.start();
