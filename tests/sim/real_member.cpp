@@ -461,6 +461,14 @@ std::map<std::uint64_t, std::vector<std::byte>> real_member::segments() {
         continue;
       auto bytes = node_.disk.content(name);
       bytes.resize(facts.file_bytes);
+      // The newest batches may be only in the write-ahead log so far.
+      for (auto position = log->written_end(storage::segment{facts}); position < bytes.size();) {
+        const auto some = log->in_memory(facts.id, position);
+        if (some.empty())
+          break;
+        std::copy_n(some.data(), std::min(some.size(), bytes.size() - position), &bytes[position]);
+        position += some.size();
+      }
       found[facts.id.first.value] = std::move(bytes);
     }
   }
