@@ -247,7 +247,7 @@ void cluster_history::judge_contact(cluster_node& node, std::size_t log) {
     slot.stalled_ns = node.latest_ns;
     return;
   }
-  const bool has_table = node.options.links != nullptr;
+  const bool has_table = node.options.links != nullptr || how_.disks; // A shard has its own.
   const auto patience_ns =
       2 * (options_.election_ns + options_.idle_heartbeat_ns) + (has_table ? net_ns() : 0);
   if (core.now() != role::leader || node.latest_ns - slot.leads_since < patience_ns)

@@ -416,7 +416,8 @@ void real_member::look_at_log(replica& who) {
   auto* log = who.log();
   if (log == nullptr || node_.disk.dead())
     return;
-  if (log->state() != storage::log_state::open)
+  if (log->state() != storage::log_state::open ||
+      (node_.process && node_.process->shard().lacks_space(log_)))
     blocked_in = who.core().current_term();
   const auto& terms = who.core().log().terms;
   while (disk.end() < terms.end()) {
