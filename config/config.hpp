@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "config/issuer.hpp"
+#include "config/listener.hpp"
 #include "runtime/types.hpp"
 
 namespace lance::config {
@@ -19,6 +20,7 @@ enum class log_level : std::uint8_t { debug, info, warning, error, off };
 enum class log_format : std::uint8_t { text, json };
 enum class tls_version : std::uint8_t { tls_1_2, tls_1_3 };
 enum class principal_meaning : std::uint8_t { automatic, kafka, legacy };
+enum class authorizer_kind : std::uint8_t { lance, kafka, none };
 enum class retention_rule : std::uint8_t { automatic, at_least, at_most };
 enum class credentials_kind : std::uint8_t { file, environment, web_identity, container, instance };
 
@@ -155,6 +157,7 @@ struct tls_section {
   std::string ciphers;
   std::string ciphersuites;
   bool allow_plaintext = false;
+  store_secrets secrets{};
 };
 
 struct auth_section {
@@ -164,6 +167,9 @@ struct auth_section {
   bool write_only = false;
   std::vector<issuer_section> issuers;
   principal_meaning principals = principal_meaning::automatic;
+  authorizer_kind authorizer = authorizer_kind::lance;
+  std::string super_users{}; ///< As in Kafka: "User:admin;User:CN=ops,O=acme".
+  bool allow_if_no_acl = false;
 };
 
 struct cluster_section {
@@ -185,6 +191,7 @@ struct groups_section {
   std::uint64_t session_timeout_ms = 30'000;
   std::uint64_t heartbeat_ms = 0; ///< 0: the default of the member's protocol
   std::uint64_t partitions = 8;
+  std::uint64_t initial_rebalance_delay_ms = 3000;
   std::int64_t retention_s = -1; ///< With -1, the version that made the cluster decides.
 };
 
@@ -268,6 +275,7 @@ struct config {
   tee_section tee;
   mirror_section mirror;
   remote_section remote;
+  std::vector<listener_section> listeners{}; ///< The tables; see listeners_of().
 };
 
 } // namespace lance::config
