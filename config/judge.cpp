@@ -4,10 +4,12 @@
 #include <array>
 #include <cctype>
 #include <set>
+#include <sstream>
 #include <utility>
 
 #include "config/bucket.hpp"
 #include "config/keys.hpp"
+#include "config/listener_checks.hpp"
 #include "config/peers.hpp"
 #include "config/values.hpp"
 #include "runtime/check.hpp"
@@ -15,6 +17,7 @@
 #include "runtime/http_url.hpp"
 #include "runtime/ip_address.hpp"
 #include "runtime/placement.hpp"
+#include "runtime/saved_text.hpp"
 #include "storage/disk/options.hpp"
 
 namespace lance::config {
@@ -33,7 +36,9 @@ class judgement {
     disk();
     lanes();
     listeners();
+    check_listeners(about_);
     encryption();
+    authorizer();
     console();
     registry();
     remote();
@@ -48,10 +53,10 @@ class judgement {
     return about_.origins[*index];
   }
   void wrong(std::string_view path, const std::string& sentence) {
-    about_.errors.push_back(origin_of(path).place() + ": " + std::string{path} + ' ' + sentence);
+    about_.errors.push_back(about_.placed(std::string{path}) + ' ' + sentence);
   }
   void note(std::string_view path, const std::string& sentence) {
-    about_.notices.push_back(origin_of(path).place() + ": " + std::string{path} + ' ' + sentence);
+    about_.notices.push_back(about_.placed(std::string{path}) + ' ' + sentence);
   }
 
   void sizes() {
@@ -130,13 +135,23 @@ class judgement {
     if (tls.allow_plaintext && tls.require_client_cert)
       wrong("tls.allow_plaintext", "admits clients without the certificate that "
                                    "tls.require_client_cert demands: remove one of the two");
-    if (!tls.principal_rules.empty() && tls.ca.empty())
+    if (!tls.secrets.key_password_file.empty() && tls.key.empty())
+      wrong("tls.key_password_file", "is set without tls.key: set that, or remove this setting");
+    if (!tls.secrets.ca_password_file.empty() && tls.ca.empty())
+      wrong("tls.ca_password_file", "is set without tls.ca: set that, or remove this setting");
+    const auto all = listeners_of(values_);
+    if (!tls.principal_rules.empty() && tls.ca.empty() &&
+        std::ranges::all_of(all, [](const auto& each) { return each.ca.empty(); }))
       wrong("tls.principal_rules", "is set without tls.ca, so no client has a certificate: set "
                                    "tls.ca, or remove this setting");
     else if (!tls.principal_rules.empty() && values_.auth.principals == principal_meaning::legacy)
       wrong("tls.principal_rules",
             "has no effect with auth.principals = \"legacy\": remove one of the two");
     if (!tls.cert.empty() || !tls.key.empty())
+      return;
+    // Tables with certificates of their own inherit the remaining keys.
+    if (values_.network.bind.empty() && values_.kafka.bind.empty() &&
+        std::ranges::any_of(all, &listener_section::has_tls))
       return;
     const std::string sentence = "is set without tls.cert and tls.key: set these two, or ";
     if (!tls.ca.empty()) // a shell may have set the variable for lnc
@@ -145,6 +160,23 @@ class judgement {
                                       : "remove this setting"));
     else if (tls.require_client_cert)
       wrong("tls.require_client_cert", sentence + "remove this setting");
+  }
+
+  void authorizer() {
+    const auto& auth = values_.auth;
+    if (auth.authorizer != authorizer_kind::lance && !auth.enabled)
+      wrong("auth.authorizer", "needs auth.enabled = true");
+    const std::string unused =
+        "has no effect without auth.authorizer = \"kafka\": set that, or remove this setting";
+    if (auth.authorizer != authorizer_kind::kafka && !auth.super_users.empty())
+      wrong("auth.super_users", unused);
+    if (auth.authorizer != authorizer_kind::kafka && auth.allow_if_no_acl)
+      wrong("auth.allow_if_no_acl", unused);
+    std::istringstream users{auth.super_users};
+    for (std::string each; std::getline(users, each, ';');)
+      if (!runtime::trimmed(each).empty() && each.find(':') == std::string::npos)
+        wrong("auth.super_users",
+              "has " + in_quotes(each) + ": write User:NAME, with semicolons between the users");
   }
 
   void console() {
@@ -263,21 +295,18 @@ std::vector<exposed_port> exposed_ports(const config& values) {
   const bool cluster = !values.replication.peers.empty(); // alone that port stays closed
   const bool mutual =
       values.cluster.tls && !values.cluster.insecure && !values.cluster.allow_plaintext;
-  const bool encrypted = !values.tls.cert.empty() && !values.tls.allow_plaintext;
-  const std::array all{
-      exposed_port{"network.bind", values.network.bind, encrypted,
-                   tokens || values.tls.require_client_cert},
-      exposed_port{"kafka.bind", values.kafka.bind, encrypted,
-                   tokens || values.tls.require_client_cert},
-      exposed_port{"network.peer_bind", cluster ? plan_peers(values).bind : "", mutual, mutual},
-      exposed_port{"http.bind", values.http.bind, false, tokens},
-      exposed_port{"metrics.bind", values.metrics.bind, false, false},
-  };
-  std::vector<exposed_port> exposed;
-  for (const auto& port : all)
-    if (!port.address.empty() && !on_loopback(port.address) && !(port.encrypted && port.asks))
-      exposed.push_back(port);
-  return exposed;
+  std::vector<exposed_port> ports;
+  for (const auto& each : listeners_of(values))
+    ports.push_back({each.bind_key(), each.bind,
+                     each.has_tls() && (each.shorthand.empty() || !values.tls.allow_plaintext),
+                     each.has_sasl() || each.certificates == client_auth::required});
+  ports.push_back({"network.peer_bind", cluster ? plan_peers(values).bind : "", mutual, mutual});
+  ports.push_back({"http.bind", values.http.bind, false, tokens});
+  ports.push_back({"metrics.bind", values.metrics.bind, false, false});
+  std::erase_if(ports, [](const exposed_port& port) {
+    return port.address.empty() || on_loopback(port.address) || (port.encrypted && port.asks);
+  });
+  return ports;
 }
 
 void judge(loaded& loaded) {

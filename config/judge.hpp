@@ -22,7 +22,7 @@ void judge(loaded& loaded);
 
 /// A port that others reach, and what it lacks.
 struct exposed_port {
-  std::string_view key; ///< of its address, e.g. "network.bind"
+  std::string key; ///< of its address, e.g. "network.bind"
   std::string address;
   bool encrypted = false;
   bool asks = false; ///< who it speaks to

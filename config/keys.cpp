@@ -11,12 +11,6 @@ namespace lance::config {
 
 namespace {
 
-template <class Enum>
-field choice(Enum& value) {
-  static_assert(sizeof(Enum) == 1);
-  return choice_field{reinterpret_cast<std::uint8_t*>(&value)};
-}
-
 constexpr key with_flag(key k, std::string_view flag) {
   k.flag = flag;
   return k;
@@ -94,8 +88,10 @@ constexpr key key_table[] = {
      "Replicas on this node beyond which new partitions are rejected; 0: one for each 64KiB of its "
      "memory."},
 
-    with_flag({"network", "bind", kind::address, [](config& c) -> field { return &c.network.bind; },
-               "Address for clients; port 0: a free port."},
+    with_flag(or_empty({"network", "bind", kind::address,
+                        [](config& c) -> field { return &c.network.bind; },
+                        "Address for clients; port 0: a free port. With [listener.NAME], the "
+                        "default is none."}),
               "-l,--listen"),
     with_flag({"network", "peer_bind", kind::address,
                [](config& c) -> field { return &c.network.peer_bind; },
@@ -103,7 +99,8 @@ constexpr key key_table[] = {
               "--peer-listen"),
     or_empty({"network", "advertised", kind::address,
               [](config& c) -> field { return &c.network.advertised; },
-              "Address of this node that clients get from other nodes; empty: the value of bind."}),
+              "Address of this node that clients get from other nodes; empty: bind, or for 0.0.0.0 "
+              "this node's host."}),
     {"network", "nic_pci_addr", kind::text,
      [](config& c) -> field { return &c.network.nic_pci_addr; },
      "PCI address of the network card, to place network lanes near it; empty: ignored."},
@@ -354,11 +351,20 @@ constexpr key key_table[] = {
      64 * 1024 * mib},
 
     {"tls", "cert", kind::path, [](config& c) -> field { return &c.tls.cert; },
-     "Certificate chain of this node, PEM, its own certificate first; empty: no TLS."},
+     "Certificate chain of this node: PEM with its own certificate first, or PKCS#12; empty: no "
+     "TLS."},
     {"tls", "key", kind::path, [](config& c) -> field { return &c.tls.key; },
-     "Private key of the certificate, PEM. Changed files are reloaded without a restart."},
+     "Private key of the certificate, PEM or PKCS#12. Changed files are reloaded without a "
+     "restart."},
     {"tls", "ca", kind::path, [](config& c) -> field { return &c.tls.ca; },
-     "CA certificates that verify client certificates, PEM; empty: clients need no certificate."},
+     "CA certificates that verify client certificates, PEM or PKCS#12; empty: clients need no "
+     "certificate."},
+    {"tls", "key_password_file", kind::path,
+     [](config& c) -> field { return &c.tls.secrets.key_password_file; },
+     "File with the password of a PKCS#12 key store or an encrypted key; empty: none."},
+    {"tls", "ca_password_file", kind::path,
+     [](config& c) -> field { return &c.tls.secrets.ca_password_file; },
+     "File with the password of a PKCS#12 trust store; empty: none."},
     {"tls", "require_client_cert", kind::boolean,
      [](config& c) -> field { return &c.tls.require_client_cert; },
      "Reject clients without a certificate (mutual TLS)."},
@@ -391,6 +397,16 @@ constexpr key key_table[] = {
      "Whether subjects of certificates are users, and groups count in ACLs; auto: in a new "
      "cluster, or with tls.principal_rules.",
      0, unbounded, "auto|kafka|legacy"},
+    {"auth", "authorizer", kind::choice,
+     [](config& c) -> field { return choice(c.auth.authorizer); },
+     "How permissions are decided; kafka: as by Kafka's StandardAuthorizer; none: each client that "
+     "its listener admits may do everything.",
+     0, unbounded, "lance|kafka|none"},
+    {"auth", "super_users", kind::text, [](config& c) -> field { return &c.auth.super_users; },
+     "With the authorizer kafka: users whom no ACL limits, such as User:admin;User:ops."},
+    {"auth", "allow_if_no_acl", kind::boolean,
+     [](config& c) -> field { return &c.auth.allow_if_no_acl; },
+     "With the authorizer kafka: every client may use a resource that has no ACL."},
 
     with_quotes({"cluster", "id", kind::text, [](config& c) -> field { return &c.cluster.id; },
                  "Name of the cluster; nodes with another name are rejected. Empty: lance."}),
@@ -437,6 +453,11 @@ constexpr key key_table[] = {
      [](config& c) -> field { return &c.groups.heartbeat_ms; },
      "Interval of heartbeats that consumer-group members are asked for; 0: 5 s with Kafka's "
      "consumer protocol, 3 s with LWP.",
+     0, day_ms},
+    {"groups", "initial_rebalance_delay_ms", kind::duration,
+     [](config& c) -> field { return &c.groups.initial_rebalance_delay_ms; },
+     "Time for which an empty group of Kafka's classic protocol waits for further members before "
+     "its first assignment.",
      0, day_ms},
     {"groups", "partitions", kind::integer, [](config& c) -> field { return &c.groups.partitions; },
      "Number of logs for the state of consumer groups; fixed when the first group is created.", 1,

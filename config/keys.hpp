@@ -28,6 +28,7 @@ enum class kind : std::uint8_t {
   choice,       ///< one of a few words
   address_list, ///< host:port or <id>@host:port
   integer_list,
+  word_list, ///< some of a few words
 };
 
 /// The member of a config that a key means. Choices are enums of one byte.
@@ -36,6 +37,12 @@ struct choice_field {
 };
 using field = std::variant<bool*, std::uint64_t*, std::int64_t*, double*, std::string*,
                            std::vector<std::string>*, std::vector<std::int64_t>*, choice_field>;
+
+template <class Enum>
+field choice(Enum& value) {
+  static_assert(sizeof(Enum) == 1);
+  return choice_field{reinterpret_cast<std::uint8_t*>(&value)};
+}
 
 struct key {
   std::string_view section;

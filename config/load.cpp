@@ -13,6 +13,7 @@
 #include "config/issuer_tables.hpp"
 #include "config/judge.hpp"
 #include "config/keys.hpp"
+#include "config/listener_tables.hpp"
 #include "config/peers.hpp"
 #include "config/rust_server.hpp"
 #include "config/saved_value.hpp"
@@ -35,7 +36,7 @@ std::string meant(const std::string& word) {
 }
 
 std::vector<std::string> section_names() {
-  std::vector<std::string> names;
+  std::vector<std::string> names{"listener"};
   for (const auto& section : sections())
     names.emplace_back(section.name);
   return names;
@@ -134,7 +135,8 @@ class loader {
     std::vector<found> all;
     for (const auto& [section, node] : table) {
       const auto line = node.source().begin.line;
-      if (const auto* inner = node.as_table(); inner != nullptr && known_section(section.str())) {
+      if (const auto* inner = node.as_table();
+          inner != nullptr && (known_section(section.str()) || section.str() == "listener")) {
         for (const auto& [key, value] : *inner)
           all.push_back({value.source().begin.line, std::string{section.str()},
                          std::string{key.str()}, &value});
@@ -147,6 +149,8 @@ class loader {
     for (const auto& one : all)
       if (one.value == nullptr)
         unknown_section(one.section, name, one.line);
+      else if (one.section == "listener")
+        listener_table(one.name, *one.value, {source::file, one.line, name});
       else if (one.section == "auth" && one.name == "issuer")
         read_issuers(*one.value, name, answer_);
       else
@@ -155,8 +159,13 @@ class loader {
 
   void environment(const std::vector<std::pair<std::string, std::string>>& variables) {
     std::string foreign;
+    // Sorted, so that the order of new listeners does not depend on that of the environment.
+    std::map<std::string, std::string> others{variables.begin(), variables.end()};
+    std::erase_if(others, [&](const auto& each) {
+      return listeners_.read_variable(each.first, each.second);
+    });
     for (const auto& [name, text] : variables) {
-      if (!name.starts_with("LANCE_") || name == "LANCE_SERVER") // lnc's
+      if (!name.starts_with("LANCE_") || !others.contains(name) || name == "LANCE_SERVER") // lnc's
         continue;
       const auto all = keys();
       const auto found = std::find_if(all.begin(), all.end(),
@@ -201,6 +210,7 @@ class loader {
   void error(std::string sentence) { answer_.errors.push_back(std::move(sentence)); }
 
   loaded finish() {
+    listeners_.finish();
     judge(answer_);
     return std::move(answer_);
   }
@@ -214,6 +224,8 @@ class loader {
 
   void unknown_section(const std::string& section, const std::string& name, unsigned line) {
     const auto place = name + ':' + std::to_string(line) + ": ";
+    if (section == "listener")
+      return error(place + "write [listener.NAME] above the keys of each listener");
     if (known_section(section))
       return error(place + section + " is a section: write [" + section + "] and its keys below");
     std::string near{of_rust_server_ ? key_of_rust_server(section) : ""};
@@ -222,6 +234,15 @@ class loader {
     if (near.empty() && !of_rust_server_)
       near = runtime::nearest(section, section_names());
     error(place + '[' + section + "] is not a section or key" + meant(near));
+  }
+
+  void listener_table(const std::string& name, const toml::node& node, const origin& from) {
+    if (!node.is_table())
+      return unknown_section("listener", from.name, from.line);
+    if (auto* const listener = listeners_.open(name, from))
+      for (const auto& [key, value] : *node.as_table()) // No key of a listener takes a number.
+        listeners_.set(*listener, key.str(), raw_of(value).value_or(0.0),
+                       {source::file, value.source().begin.line, from.name});
   }
 
   void file_key(const std::string& section, const std::string& name, const toml::node& node,
@@ -272,6 +293,8 @@ class loader {
       *text = "L2";
       answer_.notices.push_back(place + "= \"L3\" is read as \"L2\"");
     }
+    if (key.section == "tls" && !same(key, answer_.values, config{}))
+      drop_inline_pem(answer_.values.tls.secrets, key.name);
     const auto complaint = assign(key, answer_.values, value, from_text);
     if (!complaint.empty())
       return error(place + complaint);
@@ -284,6 +307,7 @@ class loader {
   surroundings around_;
   bool of_rust_server_ = false; ///< the file is that server's
   loaded answer_;
+  listener_reader listeners_{answer_, around_};
 };
 
 } // namespace
@@ -300,6 +324,15 @@ std::string origin::place() const {
     break;
   }
   return name;
+}
+
+std::string loaded::placed(const std::string& path) const {
+  if (const auto index = find_key(path))
+    return origins[*index].place() + ": " + path;
+  auto found = listener_origins.find(path);
+  if (found == listener_origins.end())
+    found = listener_origins.find(path.substr(0, path.rfind('.')));
+  return found == listener_origins.end() ? path : found->second.place() + ": " + path;
 }
 
 loaded load(const load_request& request) {

@@ -2,6 +2,7 @@
 // place and what to do about it. Only load.cpp and issuer_tables know toml++.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,7 +42,12 @@ struct loaded {
   std::vector<std::string> errors;  ///< sentences; each begins with its place
   std::vector<std::string> notices; ///< sentences: accepted, but worth knowing
   std::vector<origin> origins;      ///< one for each key, in the order of keys()
+  /// Origins of "listener.NAME" and "listener.NAME.key", where a table or a LANCE_ variable set
+  /// them.
+  std::map<std::string, origin> listener_origins{};
 
+  /// Returns the beginning of a sentence about a key, such as "lance.toml:12: node.id".
+  [[nodiscard]] std::string placed(const std::string& path) const;
   [[nodiscard]] bool ok() const noexcept { return errors.empty(); }
 };
 

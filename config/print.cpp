@@ -1,6 +1,7 @@
 #include "config/print.hpp"
 
 #include "config/keys.hpp"
+#include "config/listener_tables.hpp"
 #include "config/values.hpp"
 
 namespace lance::config {
@@ -16,17 +17,6 @@ void walk(Section&& on_section, Key&& on_key) {
       if (keys()[i].section == section.name)
         on_key(keys()[i], i);
   }
-}
-
-std::string explained(const key& key) {
-  std::string text = "# " + std::string{key.comment};
-  if (!key.words.empty()) {
-    text += " (";
-    for (const auto word : words_of(key))
-      text += (text.ends_with('(') ? "" : ", ") + std::string{word};
-    text += ')';
-  }
-  return text + '\n';
 }
 
 } // namespace
@@ -52,7 +42,7 @@ std::string gen_config() {
         text += std::string{key.name} + " = " + to_toml(key, presets) +
                 (unit.empty() ? "" : " # " + unit) + '\n';
       });
-  return text;
+  return text + example_listener_toml();
 }
 
 std::string print_config(const loaded& loaded) {
@@ -60,6 +50,8 @@ std::string print_config(const loaded& loaded) {
   walk(
       [&](const section& section) {
         text += (text.empty() ? "[" : "\n[") + std::string{section.name} + "]\n";
+        if (section.name == "tls")
+          text += unprinted_secrets(loaded.values.tls.secrets);
       },
       [&](const key& key, std::size_t index) {
         const auto unit = readable(key, loaded.values);
@@ -68,7 +60,7 @@ std::string print_config(const loaded& loaded) {
       });
   for (const auto& each : loaded.values.auth.issuers)
     text += '\n' + issuer_toml(each);
-  return text;
+  return text + listeners_toml(loaded);
 }
 
 } // namespace lance::config

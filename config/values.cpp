@@ -92,8 +92,9 @@ std::string takes(const key& key) {
     return key.least > 0 ? "takes text that is not empty" : "takes text";
   case kind::address:
     return "takes an address as \"host:port\", port 0 to 65535";
-  case kind::choice: {
-    std::string said = "takes one of";
+  case kind::choice:
+  case kind::word_list: {
+    std::string said = key.is == kind::choice ? "takes one of" : "takes a list of";
     for (const auto word : words_of(key))
       said += (said.ends_with("of") ? " \"" : ", \"") + std::string{word} + '"';
     return said;
@@ -222,7 +223,11 @@ struct assigner {
       list = split(*text());
     else
       return false;
-    if (!std::all_of(list.begin(), list.end(), peer_ok))
+    const auto is_valid = [&](std::string_view each) {
+      return what.is == kind::word_list ? std::ranges::count(words_of(what), each) != 0
+                                        : peer_ok(each);
+    };
+    if (!std::ranges::all_of(list, is_valid))
       return false;
     return *to = std::move(list), true;
   }
@@ -305,10 +310,22 @@ std::vector<std::string_view> words_of(const key& key) {
   return words;
 }
 
+std::string explained(const key& key) {
+  std::string text = "# " + std::string{key.comment};
+  if (!key.words.empty()) {
+    text += " (";
+    for (const auto word : words_of(key))
+      text += (text.ends_with('(') ? "" : ", ") + std::string{word};
+    text += ')';
+  }
+  return text + '\n';
+}
+
 std::string assign(const key& key, config& into, const raw_value& given, bool from_text) {
   auto value = given;
   auto* text = std::get_if<std::string>(&value);
-  const bool list = key.is == kind::address_list || key.is == kind::integer_list;
+  const bool list =
+      key.is == kind::address_list || key.is == kind::integer_list || key.is == kind::word_list;
   if (text != nullptr && key.keeps_quotes)
     *text = runtime::trimmed(std::string{*text});
   else if (text != nullptr && key.is != kind::path) { // those were read by read_path()

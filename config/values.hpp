@@ -33,6 +33,9 @@ using raw_value = std::variant<bool, std::int64_t, double, std::string, std::vec
 /// Whether two configs agree in this key.
 [[nodiscard]] bool same(const key& key, const config& a, const config& b);
 
+/// Returns the key's comment as a line of TOML, with the words that the key takes.
+[[nodiscard]] std::string explained(const key& key);
+
 /// The words of a choice.
 [[nodiscard]] std::vector<std::string_view> words_of(const key& key);
 

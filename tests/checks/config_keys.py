@@ -30,6 +30,7 @@ def server_text(root):
 
 def ignored(root):
     text = re.sub(r"\bremote_\.", "remote.", server_text(root))
+    text = re.sub(r"\bsecrets\.", "tls.", text)  # The password files are in tls.secrets.
     read = set(re.findall(r"\b(\w+)\.(?=(\w+))", text))
     return [f"{section}.{name}" for section, name in keys(root) if (section, name) not in read]
 

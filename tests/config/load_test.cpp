@@ -74,6 +74,8 @@ std::string other_value(const key& key) {
     return "[\"a:1\", \"7@b:2\"]";
   case kind::integer_list:
     return "[3, 1]";
+  case kind::word_list:
+    return "[\"" + std::string{words_of(key).front()} + "\"]";
   }
   return {};
 }

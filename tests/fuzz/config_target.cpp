@@ -32,6 +32,8 @@ void one_input(byte_view input) {
   // Origins differ, and stand behind each value: the values alone are compared.
   auto plain = answer;
   auto plain_again = again;
+  plain.listener_origins.clear();
+  plain_again.listener_origins.clear();
   plain.origins.assign(plain.origins.size(), {});
   plain_again.origins.assign(plain_again.origins.size(), {});
   LANCE_CHECK(config::print_config(plain) == config::print_config(plain_again), printed.size());
