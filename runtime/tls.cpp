@@ -17,6 +17,7 @@
 
 #include "runtime/check.hpp"
 #include "runtime/copy_bytes.hpp"
+#include "runtime/key_store.hpp"
 #include "runtime/pem_text.hpp"
 #include "runtime/saved_text.hpp"
 #include "runtime/types.hpp"
@@ -173,15 +174,33 @@ using bio_ptr = std::unique_ptr<BIO, freed_by<BIO_free_all>>;
 using crl_ptr = std::unique_ptr<X509_CRL, freed_by<X509_CRL_free>>;
 using key_ptr = std::unique_ptr<EVP_PKEY, freed_by<EVP_PKEY_free>>;
 
-// Blocks of the file that `key` names, or a sentence with the key, the file and the cause.
-// If `pem` is not empty, it replaces the file.
-result<std::vector<pem_block>> read_blocks(const char* key, const std::string& path,
-                                           std::string& why, const std::string& pem) {
-  const auto named = std::string{key} + " = \"" + path + "\"";
-  const auto text = pem.empty() ? read_text_file(path, pem_bytes_max) : result<std::string>{pem};
+// A file of certificates or of a key, with the setting that names it.
+struct store_file {
+  std::string table;
+  std::string key; // "cert", "key" or "ca"
+  std::string path;
+  std::string pem; // If not empty, it replaces the file.
+  std::string password;
+
+  [[nodiscard]] std::string named() const { return table + '.' + key + " = \"" + path + '"'; }
+};
+
+// Blocks of the file, or a sentence with the key, the file and the cause.
+result<std::vector<pem_block>> read_blocks(const store_file& file, std::string& why) {
+  const auto named = file.named();
+  auto text =
+      file.pem.empty() ? read_text_file(file.path, pem_bytes_max) : result<std::string>{file.pem};
   if (!text) {
     (void)refuse(why, named + " cannot be read: " + describe_error(text.error()));
     return fail(errc::bad_config);
+  }
+  if (is_binary_key_store(*text)) {
+    auto pem = key_store_as_pem(*text, file.password, file.path, file.key != "ca");
+    if (!pem) {
+      (void)refuse(why, named + ' ' + pem.error());
+      return fail(errc::bad_config);
+    }
+    *text = std::move(*pem);
   }
   std::string cause;
   auto blocks = parse_pem(*text, cause);
@@ -194,16 +213,15 @@ result<std::vector<pem_block>> read_blocks(const char* key, const std::string& p
 
 // What one of OpenSSL's readers makes of a block; null, with a sentence in `why`.
 template <class Pointer, class Read>
-Pointer read_block(const char* key, const std::string& path, const pem_block& block, Read read,
-                   std::string& why) {
+Pointer read_block(const store_file& file, const pem_block& block, Read read, std::string& why) {
   ERR_clear_error();
   const bio_ptr from{BIO_new_mem_buf(block.text.data(), static_cast<int>(block.text.size()))};
-  // A key with a pass phrase is refused; without this the library would ask the terminal for it.
-  Pointer made{read(
-      from.get(), nullptr, [](char*, int, int, void*) { return 0; }, nullptr)};
+  // With a password, also an empty one, the library does not ask the terminal.
+  auto password = file.password;
+  Pointer made{read(from.get(), nullptr, nullptr, password.data())};
   if (made == nullptr)
-    (void)refuse(why, std::string{key} + " = \"" + path + "\", line " + std::to_string(block.line) +
-                          ": this " + block.kind + " cannot be read (" + library_words() + ")");
+    (void)refuse(why, file.named() + ", line " + std::to_string(block.line) + ": this " +
+                          block.kind + " cannot be read (" + library_words() + ")");
   return made;
 }
 
@@ -212,46 +230,46 @@ bool holds_certificate(const pem_block& block) noexcept {
          block.kind == "TRUSTED CERTIFICATE";
 }
 
-result<> load_chain(SSL_CTX* context, const std::string& path, std::string& why,
-                    const std::string& pem) {
-  const auto blocks = read_blocks("tls.cert", path, why, pem);
+result<> load_chain(SSL_CTX* context, const store_file& file, std::string& why) {
+  const auto blocks = read_blocks(file, why);
   if (!blocks)
     return tl::unexpected{blocks.error()};
   bool own = true;
   for (const auto& block : *blocks) {
     if (!holds_certificate(block))
       continue;
-    auto one = read_block<x509_ptr>("tls.cert", path, block, PEM_read_bio_X509_AUX, why);
+    auto one = read_block<x509_ptr>(file, block, PEM_read_bio_X509_AUX, why);
     if (one == nullptr)
       return fail(errc::bad_config);
     const bool taken = own ? SSL_CTX_use_certificate(context, one.get()) == 1
                            : SSL_CTX_add1_chain_cert(context, one.get()) == 1;
     if (!taken)
-      return refuse(why, "tls.cert = \"" + path + "\", line " + std::to_string(block.line) +
+      return refuse(why, file.named() + ", line " + std::to_string(block.line) +
                              ": this certificate cannot be used (" + library_words() + ")");
     own = false;
   }
-  return own ? refuse(why, "tls.cert = \"" + path +
-                               "\" contains no PEM certificate: use a file that begins with its "
+  return own ? refuse(why, file.named() +
+                               " contains no PEM certificate: use a file that begins with its "
                                "own certificate")
              : result<>{};
 }
 
-result<> load_key(SSL_CTX* context, const std::string& path, std::string& why,
-                  const std::string& pem) {
-  auto blocks = read_blocks("tls.key", path, why, pem);
+result<> load_key(SSL_CTX* context, const store_file& file, std::string& why) {
+  auto blocks = read_blocks(file, why);
   if (!blocks)
     return tl::unexpected{blocks.error()};
-  result<> done = refuse(why, "tls.key = \"" + path +
-                                  "\" contains no PEM private key: use the key of tls.cert");
+  result<> done = refuse(why, file.named() + " contains no PEM private key: use the key of " +
+                                  file.table + ".cert");
   for (auto& block : *blocks) {
     if (!done && block.kind.ends_with("PRIVATE KEY")) {
-      const auto key = read_block<key_ptr>("tls.key", path, block, PEM_read_bio_PrivateKey, why);
+      const auto key = read_block<key_ptr>(file, block, PEM_read_bio_PrivateKey, why);
       if (key == nullptr)
-        why += ": use the key of the certificate, without a passphrase";
+        why += block.text.find("ENCRYPTED") == std::string::npos
+                   ? ": use the key of the certificate"
+                   : ": its passphrase is wrong or missing";
       else if (SSL_CTX_use_PrivateKey(context, key.get()) != 1)
-        (void)refuse(why, "tls.key = \"" + path + "\" is not a usable private key of tls.cert (" +
-                              library_words() + "): use the key that belongs to it");
+        (void)refuse(why, file.named() + " is not a usable private key of " + file.table +
+                              ".cert (" + library_words() + "): use the key that belongs to it");
       else
         done = {};
       if (!done)
@@ -263,15 +281,19 @@ result<> load_key(SSL_CTX* context, const std::string& path, std::string& why,
   return done;
 }
 
-result<> load_pair(SSL_CTX* context, const std::string& cert, const std::string& key,
-                   std::string& why, const std::string& cert_pem = {},
-                   const std::string& key_pem = {}) {
-  if (auto loaded = load_chain(context, cert, why, cert_pem); !loaded)
+template <class Settings>
+result<> load_pair(SSL_CTX* context, const Settings& from, const std::string& table,
+                   std::string& why) {
+  if (auto loaded =
+          load_chain(context, {table, "cert", from.cert, from.cert_pem, from.key_password}, why);
+      !loaded)
     return loaded;
-  if (auto loaded = load_key(context, key, why, key_pem); !loaded)
+  if (auto loaded =
+          load_key(context, {table, "key", from.key, from.key_pem, from.key_password}, why);
+      !loaded)
     return loaded;
   if (SSL_CTX_check_private_key(context) != 1)
-    return refuse(why, "tls.key does not belong to tls.cert (" + library_words() +
+    return refuse(why, table + ".key does not belong to " + table + ".cert (" + library_words() +
                            "): use the key that belongs to the certificate");
   return {};
 }
@@ -288,9 +310,9 @@ int judge_by_lists(int good, X509_STORE_CTX* chain) {
 }
 
 // What is in the file is believed: an authority whose own issuer is not there as well.
-result<> load_authorities(SSL_CTX* context, const std::string& path, bool for_clients,
-                          std::string& why, const std::string& pem = {}) {
-  const auto blocks = read_blocks("tls.ca", path, why, pem);
+result<> load_authorities(SSL_CTX* context, const store_file& file, bool for_clients,
+                          std::string& why) {
+  const auto blocks = read_blocks(file, why);
   if (!blocks)
     return tl::unexpected{blocks.error()};
   auto* store = SSL_CTX_get_cert_store(context);
@@ -298,13 +320,13 @@ result<> load_authorities(SSL_CTX* context, const std::string& path, bool for_cl
   bool some = false;
   for (const auto& block : *blocks) {
     if (block.kind == "X509 CRL") {
-      const auto list = read_block<crl_ptr>("tls.ca", path, block, PEM_read_bio_X509_CRL, why);
+      const auto list = read_block<crl_ptr>(file, block, PEM_read_bio_X509_CRL, why);
       if (list == nullptr)
         return fail(errc::bad_config);
       X509_STORE_add_crl(store, list.get());
       flags |= X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL;
     } else if (holds_certificate(block)) {
-      const auto one = read_block<x509_ptr>("tls.ca", path, block, PEM_read_bio_X509_AUX, why);
+      const auto one = read_block<x509_ptr>(file, block, PEM_read_bio_X509_AUX, why);
       if (one == nullptr)
         return fail(errc::bad_config);
       X509_STORE_add_cert(store, one.get());
@@ -315,8 +337,8 @@ result<> load_authorities(SSL_CTX* context, const std::string& path, bool for_cl
   }
   ERR_clear_error();
   if (!some)
-    return refuse(why, "tls.ca = \"" + path +
-                           "\" contains no PEM certificates: use a file of CA certificates");
+    return refuse(why,
+                  file.named() + " contains no PEM certificates: use a file of CA certificates");
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), flags);
   return {};
 }
@@ -426,7 +448,7 @@ tls_context::make_server(const tls_server_settings& settings, std::int64_t now_s
         refuse(why,
                "tls.require_client_cert needs tls.ca: set it to the CA certificates of the clients")
             .error()};
-  if (auto loaded = load_pair(context, settings.cert, settings.key, why); !loaded)
+  if (auto loaded = load_pair(context, settings, settings.key_table, why); !loaded)
     return tl::unexpected{loaded.error()};
   std::int64_t begins = 0;
   std::int64_t ends = 0;
@@ -435,10 +457,10 @@ tls_context::make_server(const tls_server_settings& settings, std::int64_t now_s
     if (settings.any_date)
       ;
     else if (ended(one, now_s))
-      valid = refuse(why, "tls.cert = \"" + settings.cert +
+      valid = refuse(why, settings.key_table + ".cert = \"" + settings.cert +
                               "\" has expired: replace it with a renewed certificate");
     else if (!begun(one, now_s))
-      valid = refuse(why, "tls.cert = \"" + settings.cert +
+      valid = refuse(why, settings.key_table + ".cert = \"" + settings.cert +
                               "\" is not valid yet: check this machine's clock, or wait");
     begins = std::max(begins, seconds_of(X509_get0_notBefore(one)));
     const auto end = seconds_of(X509_get0_notAfter(one));
@@ -464,7 +486,10 @@ tls_context::make_server(const tls_server_settings& settings, std::int64_t now_s
                                           library_words() + ")")
                               .error()};
   if (!settings.ca.empty()) {
-    if (auto loaded = load_authorities(context, settings.ca, true, why); !loaded)
+    if (auto loaded = load_authorities(
+            context, {settings.ca_table, "ca", settings.ca, settings.ca_pem, settings.ca_password},
+            true, why);
+        !loaded)
       return tl::unexpected{loaded.error()};
     SSL_CTX_set_verify(context,
                        SSL_VERIFY_PEER |
@@ -494,16 +519,16 @@ tls_context::make_client(const tls_client_settings& settings, std::string& why) 
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, &judge_by_lists);
   if (settings.ca.empty())
     SSL_CTX_set_default_verify_paths(context);
-  else if (auto loaded = load_authorities(context, settings.ca, false, why, settings.ca_pem);
+  else if (auto loaded = load_authorities(
+               context, {"tls", "ca", settings.ca, settings.ca_pem, settings.ca_password}, false,
+               why);
            !loaded)
     return tl::unexpected{loaded.error()};
   if (settings.cert.empty() != settings.key.empty())
     return tl::unexpected{
         refuse(why, "tls.cert and tls.key belong together: set both or neither").error()};
   if (!settings.cert.empty())
-    if (auto loaded = load_pair(context, settings.cert, settings.key, why, settings.cert_pem,
-                                settings.key_pem);
-        !loaded)
+    if (auto loaded = load_pair(context, settings, "tls", why); !loaded)
       return tl::unexpected{loaded.error()};
   SSL_CTX_set_cipher_list(context, std::string{tls_default_ciphers}.c_str());
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL_STORE);
@@ -511,6 +536,19 @@ tls_context::make_client(const tls_client_settings& settings, std::string& why) 
   SSL_CTX_set_ex_data(context, handle::index(), made.get());
   made->server_name = settings.server_name;
   return std::shared_ptr<const tls_context>{new tls_context(std::move(made))};
+}
+
+std::string tls_context::flaw_as_node(const std::string& host) const {
+  auto* const own = SSL_CTX_get0_certificate(handle_->context.get());
+  if (own == nullptr || !bears_host(own, host))
+    return "lacks this node's host in its subjectAltName, and a common name does not count: issue "
+           "it with " +
+           std::string{is_address(host) ? "IP:" : "DNS:"} + host;
+  if (X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1 ||
+      X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1)
+    return "is not valid for both ends of a connection: issue it with the extendedKeyUsage "
+           "serverAuth,clientAuth";
+  return {};
 }
 
 // -- session ---------------------------------------------------------------------------------

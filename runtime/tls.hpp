@@ -48,6 +48,7 @@ enum class tls_fault : std::uint8_t {
 [[nodiscard]] std::string_view name_of(tls_fault fault) noexcept;
 inline constexpr std::size_t tls_faults = static_cast<std::size_t>(tls_fault::internal) + 1;
 
+/// Each file of a server or a client may also be PKCS#12, and one file may have chain and key.
 struct tls_server_settings {
   std::string cert = {}; ///< path of the chain, PEM, own certificate first
   std::string key = {};  ///< path of the private key, PEM
@@ -60,6 +61,15 @@ struct tls_server_settings {
   std::string ciphers = {};      ///< TLS 1.2, OpenSSL's words; empty: the safe default below
   std::string ciphersuites = {}; ///< TLS 1.3, OpenSSL's words; empty: the library's
   bool any_date = false; ///< a certificate that has ended or not begun is taken all the same
+  /// Contents in place of the files, as a client's.
+  std::string ca_pem = {};
+  std::string cert_pem = {};
+  std::string key_pem = {};
+  std::string key_password = {}; ///< of `cert` and `key`
+  std::string ca_password = {};
+  /// The tables of the configuration that errors name: for `cert` and `key`, and for `ca`.
+  std::string key_table = "tls";
+  std::string ca_table = "tls";
 };
 
 struct tls_client_settings {
@@ -72,6 +82,8 @@ struct tls_client_settings {
   std::string ca_pem = {};
   std::string cert_pem = {};
   std::string key_pem = {};
+  std::string key_password = {}; ///< of `cert` and `key`
+  std::string ca_password = {};
 };
 
 /// Only AEAD suites with ephemeral keys.
@@ -102,6 +114,9 @@ class tls_context {
   [[nodiscard]] bool in_force(std::int64_t now_s) const noexcept {
     return begins_s_ <= now_s && now_s < ends_s_;
   }
+  /// Returns why other nodes would reject the own certificate from the node on `host`, as the rest
+  /// of a sentence. The result is empty if its names and purposes are right.
+  [[nodiscard]] std::string flaw_as_node(const std::string& host) const;
 
  private:
   friend class tls_session;
