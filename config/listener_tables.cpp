@@ -245,7 +245,13 @@ std::string listeners_toml(const loaded& from) {
         continue;
       text += name + " = " + to_toml(each, values);
       const auto found = from.listener_origins.find("listener." + listener.name + '.' + name);
-      text += found == from.listener_origins.end() ? "\n" : "  # " + found->second.place() + '\n';
+      // Only the translation of Kafka's configuration adds listeners without a recorded origin.
+      text += "  # " +
+              (found != from.listener_origins.end() ? found->second.place()
+               : from.listener_origins.contains("listener." + listener.name)
+                   ? "default"
+                   : "Kafka's configuration") +
+              '\n';
     }
   }
   return text;

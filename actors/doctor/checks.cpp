@@ -306,9 +306,9 @@ verdict judge_exposure(const facts& known) {
     advice += (advice.empty() ? "" : "; ") + fix;
   };
   for (const auto& port : config::exposed_ports(values)) {
-    const auto name = std::string{port.key} + " = \"" + port.address + '"';
-    const auto inside = "set " + std::string{port.key} +
-                        " to a loopback address, or block other machines with a firewall";
+    const auto name = port.key + " = \"" + port.address + '"';
+    const auto inside =
+        "set " + port.key + " to a loopback address, or block other machines with a firewall";
     if (port.key == "network.bind" || port.key == "kafka.bind") {
       if (!port.encrypted)
         exposed(name + " is not encrypted", "set tls.cert and tls.key");
@@ -316,7 +316,12 @@ verdict judge_exposure(const facts& known) {
         exposed(name + " does not require authentication", "lnc token create NAME --file " +
                                                                values.node.data_dir +
                                                                "/tokens, and set auth.enabled");
-    } else if (port.key == "network.peer_bind")
+    } else if (port.key.starts_with("listener."))
+      exposed(name + (port.encrypted ? " does not require authentication"
+                      : port.asks    ? " is not encrypted"
+                                     : " has neither encryption nor authentication"),
+              "set " + port.key.substr(0, port.key.rfind('.')) + ".protocol = \"SASL_SSL\"");
+    else if (port.key == "network.peer_bind")
       exposed(name + " accepts any machine as a node of the cluster",
               "use certificates between nodes: cluster.tls = true, cluster.insecure = false");
     else if (port.key == "metrics.bind")
@@ -328,7 +333,8 @@ verdict judge_exposure(const facts& known) {
   }
   if (!what.empty())
     return warned(what, advice);
-  return well(!values.network.bind.empty() && !config::on_loopback(values.network.bind)
+  return well(!std::ranges::all_of(config::listeners_of(values), config::on_loopback,
+                                   &config::listener_section::bind)
                   ? "the client port uses TLS and authentication; the others are on loopback"
                   : "all listeners are on loopback");
 }
@@ -585,9 +591,14 @@ constexpr check checks[] = {
      [](const facts& known) {
        constexpr std::int64_t day_s = 24 * 3600;
        constexpr std::int64_t days_warned = 14;
-       const auto& cert = known.wanted.values.tls.cert;
+       const auto& cert = known.tls_file.empty() ? known.wanted.values.tls.cert : known.tls_file;
        if (!known.tls_trouble.empty())
-         return failed(known.tls_trouble, "openssl x509 -noout -enddate -in " + cert);
+         return failed(known.tls_trouble,
+                       !cert.empty() && known.tls_trouble.find("listener.") == std::string::npos &&
+                               !cert.ends_with(".p12")
+                           ? "openssl x509 -noout -enddate -in " + cert
+                           : "lance --check  # with the same configuration, after you have "
+                             "corrected the file");
        if (!known.tls_seconds_left)
          return skipped("tls.cert is not set: connections are not encrypted");
        const auto what = "the certificate is valid for " +

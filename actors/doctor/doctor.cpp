@@ -31,14 +31,22 @@ choice choose_below(const config::config& values, const std::string& root) {
 
 void look_at_files(const config::config& values, facts& into) {
   const auto now_s = static_cast<std::int64_t>(runtime::real_clock{}.wall_ns() / s_in_ns);
+  const auto report = check_certificates(values, now_s);
+  into.tls_trouble = report.refusal.empty() ? report.notice : report.refusal;
+  into.tls_file = report.file;
+  if (into.tls_trouble.empty() && !report.file.empty())
+    into.tls_seconds_left = report.ends_s - now_s;
   std::string why;
-  if (const auto watch = certificate_watch::make(values.tls, now_s, why); !watch || !why.empty())
-    into.tls_trouble = why;
-  else if (*watch != nullptr)
-    into.tls_seconds_left = (*watch)->source().current()->ends_s() - now_s;
   const auto door = storage::make_posix_disk({});
   if (const auto access = access_watch::make(*door, values, why); !access)
     into.access_trouble = why;
+}
+
+std::string interface_of_clients(const config::config& values) {
+  for (const auto& each : config::listeners_of(values))
+    if (!config::on_loopback(each.bind))
+      return interface_with(each.bind);
+  return {};
 }
 
 /// False when an interrupt could not be steered.
@@ -76,7 +84,7 @@ facts gather(const config::loaded& wanted, const std::string& root) {
     known.disk.fast_commit_device = read_fast_commit_device(root, known.disk.device_number);
   known.governors = read_governors(root, known.chosen.machine);
   known.node_distances = read_node_distances(root);
-  known.card = read_card(root, values.network.nic_pci_addr, interface_with(values.network.bind));
+  known.card = read_card(root, values.network.nic_pci_addr, interface_of_clients(values));
   known.listeners = probe_listeners(values);
   look_at_files(values, known);
   return known;
@@ -89,7 +97,7 @@ int run_doctor(const config::loaded& wanted, const doctor_options& options, std:
   if (options.apply) {
     applied = apply_moves(known, options.root, errors);
     known.card = read_card(options.root, wanted.values.network.nic_pci_addr,
-                           interface_with(wanted.values.network.bind));
+                           interface_of_clients(wanted.values));
   }
   auto findings = judge(known);
   for (auto& each : try_bucket(wanted))

@@ -94,7 +94,8 @@ struct facts {
   card_facts card;
   std::vector<listener_facts> listeners;
   std::string tls_trouble; ///< why TLS cannot be set up; empty: it can, or is not wanted
-  std::optional<std::int64_t> tls_seconds_left; ///< of our certificate
+  std::optional<std::int64_t> tls_seconds_left; ///< of the certificate that expires first
+  std::string tls_file{};                       ///< of that certificate
   std::string access_trouble;                   ///< why tokens and rules cannot be used
 };
 

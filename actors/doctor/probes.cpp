@@ -196,16 +196,17 @@ clock_facts probe_clock() {
 
 std::vector<listener_facts> probe_listeners(const config::config& values) {
   std::vector<listener_facts> found;
-  const std::array<std::pair<const char*, const std::string*>, 4> all{
-      {{"network.bind", &values.network.bind},
-       {"http.bind", &values.http.bind},
-       {"metrics.bind", &values.metrics.bind},
-       {"kafka.bind", &values.kafka.bind}}};
+  std::vector<std::pair<std::string, std::string>> all{{"network.bind", values.network.bind},
+                                                       {"http.bind", values.http.bind},
+                                                       {"metrics.bind", values.metrics.bind},
+                                                       {"kafka.bind", values.kafka.bind}};
+  for (const auto& each : values.listeners)
+    all.emplace_back(each.bind_key(), each.bind);
   for (const auto& [key, address] : all) {
-    if (address->empty())
+    if (address.empty())
       continue;
-    listener_facts one{key, *address, 0, {}};
-    if (const auto socket = listen_on(*address, one.trouble))
+    listener_facts one{key, address, 0, {}};
+    if (const auto socket = listen_on(address, one.trouble))
       ::close(socket->descriptor);
     else
       one.error = socket.error().system;

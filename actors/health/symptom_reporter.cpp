@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "actors/auth/certificate_watch.hpp"
 #include "actors/net/own_node.hpp"
 #include "actors/shard/retention_holds.hpp"
 #include "runtime/memory_shares.hpp"
@@ -133,12 +134,10 @@ void add_group_warnings(wire::node_symptoms& to, const lag_book::groups& groups,
 
 symptom_reporter::symptom_reporter(client::dialer own_node, const lag_book& lags,
                                    const runtime::metrics_registry& metrics,
-                                   std::string certificate_file, const share_board& shares,
-                                   remote_reporter& remote, const retention_holds& holds,
-                                   replica_source replicas)
-    : own_node_(std::move(own_node)), lags_(lags), metrics_(metrics),
-      certificate_file_(std::move(certificate_file)), shares_(shares), remote_(remote),
-      holds_(holds), ask_replicas_(std::move(replicas)) {}
+                                   const share_board& shares, remote_reporter& remote,
+                                   const retention_holds& holds, replica_source replicas)
+    : own_node_(std::move(own_node)), lags_(lags), metrics_(metrics), shares_(shares),
+      remote_(remote), holds_(holds), ask_replicas_(std::move(replicas)) {}
 
 void symptom_reporter::sample() {
   const std::lock_guard lock{mutex_};
@@ -178,8 +177,8 @@ result<std::string> symptom_reporter::report(const report_call& call) {
   if (found.disk.low_for_ms && !query->group.empty() && call.visible.has_all_topics())
     found.disk.resident = holds_.resident_partitions();
   if (const auto left = metrics_.value(runtime::gauge::tls_certificate_expiry); left != 0)
-    found.certificate = {call.visible.has_all_topics() ? certificate_file_ : "", left < 0,
-                         static_cast<std::uint64_t>(std::abs(left))};
+    found.certificate = {call.visible.has_all_topics() ? certificate_watch::first_to_expire() : "",
+                         left < 0, static_cast<std::uint64_t>(std::abs(left))};
   if (!query->all_groups && query->group.empty()) {
     add_shares(found, call.visible);
     add_warnings(found, call);

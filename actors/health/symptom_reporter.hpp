@@ -29,11 +29,10 @@ class symptom_reporter {
   /// A source appends the node's warnings of one subject. It runs on several threads at once.
   using warning_source = std::function<void(const report_call&, std::vector<wire::warning>&)>;
 
-  /// All references outlive the reporter. `certificate_file` is the setting tls.cert.
+  /// All references outlive the reporter.
   symptom_reporter(client::dialer own_node, const lag_book& lags,
-                   const runtime::metrics_registry& metrics, std::string certificate_file,
-                   const share_board& shares, remote_reporter& remote, const retention_holds& holds,
-                   replica_source replicas);
+                   const runtime::metrics_registry& metrics, const share_board& shares,
+                   remote_reporter& remote, const retention_holds& holds, replica_source replicas);
 
   /// All sources must be added before the first report.
   void add_source(warning_source source) { sources_.push_back(std::move(source)); }
@@ -55,7 +54,6 @@ class symptom_reporter {
   key_sampler keys_{own_node_};
   const lag_book& lags_;
   const runtime::metrics_registry& metrics_;
-  const std::string certificate_file_;
   const share_board& shares_;
   remote_reporter& remote_;
   const retention_holds& holds_;

@@ -410,9 +410,10 @@ std::string check_files(const config::config& values, std::string& notice) {
   if (values.remote.enabled())
     if (const auto opened = remote::scheduler_thread::open(values.remote); !opened)
       return "remote.url is set, but " + opened.error();
-  if (!certificate_watch::make(values.tls, seconds_now(runtime::real_clock{}), why))
-    return why;
-  notice = std::exchange(why, {});
+  const auto report = check_certificates(values, seconds_now(runtime::real_clock{}));
+  if (!report.refusal.empty())
+    return report.refusal;
+  notice = report.notice;
   const auto door = storage::make_posix_disk({});
   (void)access_watch::make(*door, values, why);
   return why;

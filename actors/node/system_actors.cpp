@@ -334,8 +334,8 @@ void node_actors::spawn_groups(const config::config& values) {
   reports_.provide(std::string{wire::remote_report_kind},
                    [this](const report_call& call) { return remote_reporter_->report(call); });
   symptoms_ = std::make_unique<symptom_reporter>(dial_own_node(networks_), lags_, with_.metrics,
-                                                 values.tls.cert, shares_, *remote_reporter_,
-                                                 holds_, [this] { return ask_for_replicas(); });
+                                                 shares_, *remote_reporter_, holds_,
+                                                 [this] { return ask_for_replicas(); });
   symptoms_->add_source([this](const report_call&, std::vector<wire::warning>& to) {
     add_hold_warnings(holds_, runtime::real_clock{}.steady_ns(), to);
   });

@@ -129,14 +129,15 @@ result<> cluster_parts::read_certificates(std::int64_t now_s, std::string& expla
   if (!watch)
     return tl::unexpected{watch.error()};
   certificates_ = std::move(*watch);
-  explanation.clear(); // one out of its time is told with the clients' port
+  explanation.clear(); // The gauge of the expiry reports a certificate out of its time.
   return read_own_certificate(explanation);
 }
 
 result<> cluster_parts::read_own_certificate(std::string& explanation) {
   seen_ = certificates_->source().current();
-  auto own = runtime::tls_context::make_client(
-      {.ca = values_.tls.ca, .cert = values_.tls.cert, .key = values_.tls.key}, explanation);
+  if (const auto flaw = flaw_of_node_certificate(values_, *seen_); !flaw.empty())
+    runtime::log(runtime::log_level::error, "peer_certificate_rejected", {{"reason", flaw}});
+  auto own = runtime::tls_context::make_client(certificates_->client_settings(), explanation);
   if (!own)
     return tl::unexpected{own.error()};
   if (own_certificate_)

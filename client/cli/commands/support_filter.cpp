@@ -16,16 +16,18 @@ namespace lance::client::cli {
 namespace {
 
 // Texts that say where a node listens and stores, or that are one of a few words.
-constexpr std::array<std::string_view, 27> plain_settings{
-    "node.data_dir",     "node.ready_file",    "network.bind",
-    "network.peer_bind", "network.advertised", "network.nic_pci_addr",
-    "http.bind",         "metrics.bind",       "io.backend",
-    "lanes.idle",        "lanes.cpus",         "replication.mode",
-    "replication.peers", "durability.level",   "tls.min_version",
-    "cluster.id",        "cluster.rack",       "log.level",
-    "log.format",        "kafka.bind",         "kafka.alone",
-    "auth.principals",   "remote.url",         "remote.endpoint",
-    "remote.region",     "remote.credentials", "remote.server_side_encryption"};
+constexpr std::array<std::string_view, 33> plain_settings{
+    "node.data_dir",     "node.ready_file",     "network.bind",
+    "network.peer_bind", "network.advertised",  "network.nic_pci_addr",
+    "http.bind",         "metrics.bind",        "io.backend",
+    "lanes.idle",        "lanes.cpus",          "replication.mode",
+    "replication.peers", "durability.level",    "tls.min_version",
+    "cluster.id",        "cluster.rack",        "log.level",
+    "log.format",        "kafka.bind",          "kafka.alone",
+    "auth.principals",   "remote.url",          "remote.endpoint",
+    "remote.region",     "remote.credentials",  "remote.server_side_encryption",
+    "auth.authorizer",   "listener.bind",       "listener.advertised",
+    "listener.protocol", "listener.mechanisms", "listener.client_auth"};
 
 // The support file shows the values of these keys of [[auth.issuer]], which hold no secret.
 constexpr std::array<std::string_view, 5> plain_issuer_keys{"audience", "audience_claim",
@@ -134,7 +136,7 @@ constexpr std::array<std::string_view, 99> plain_fields{"address",
                                                         "what"};
 
 // Events whose reason is a sentence of the node or the system, without the text of a file.
-constexpr std::array<std::string_view, 19> plain_reasons{"certificate_out_of_date",
+constexpr std::array<std::string_view, 20> plain_reasons{"certificate_out_of_date",
                                                          "certificates_not_reloaded",
                                                          "data_directory_lost",
                                                          "io_uring_not_used",
@@ -142,6 +144,7 @@ constexpr std::array<std::string_view, 19> plain_reasons{"certificate_out_of_dat
                                                          "log_fenced",
                                                          "log_still_fenced",
                                                          "peer_certificate_not_read",
+                                                         "peer_certificate_rejected",
                                                          "peer_disconnected",
                                                          "peer_not_reached",
                                                          "peer_refused",
@@ -333,6 +336,11 @@ std::string harmless_settings(std::string_view printed) {
     if (line.starts_with('[') && line.ends_with(']') && is_word(line.substr(1, line.size() - 2))) {
       section = line.substr(1, line.size() - 2);
       kept.append(line) += '\n';
+      return;
+    }
+    if (line.starts_with("[listener.") && line.ends_with(']')) {
+      section = "listener";
+      kept += without_secrets(line) + '\n';
       return;
     }
     if (line == issuer_table) {
