@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 #include "actors/auth/login_throttle.hpp"
 #include "actors/auth/principal_rules.hpp"
@@ -35,6 +36,11 @@ enum class cluster_age : std::uint8_t {
 /// that group something.
 inline constexpr std::size_t caller_groups_max = 60;
 [[nodiscard]] bool has_too_many_groups(const caller& who) noexcept;
+
+/// Returns the login of a user that a listener defines. No edition of the book revokes it.
+[[nodiscard]] inline client_login configured_user_login(std::string user) {
+  return {.user = std::move(user), .origin = login_origin::configured};
+}
 
 /// Unchanging; any thread.
 struct access_book {

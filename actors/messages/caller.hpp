@@ -14,6 +14,7 @@ enum class login_origin : std::uint8_t {
   stored,      ///< A file or the cluster has the token or user, and may revoke it.
   certificate, ///< The user is the subject of a certificate.
   issuer,      ///< An identity provider vouches for the user.
+  configured,  ///< A listener's JAAS file defines the user.
 };
 
 /// A login is replaced and dropped as a whole. Its names are plain ones, not identities.
