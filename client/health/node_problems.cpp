@@ -124,11 +124,14 @@ class node_advisor {
     made.cause = std::string{"The TLS certificate "} + (expired ? "was" : "is") + " valid until " +
                  show_time(end_secs).substr(0, 16).replace(10, 1, " ") +
                  " UTC. After that, clients and other nodes reject new connections.";
-    made.remedy = "Replace the file of tls.cert by a renewed certificate, and that of tls.key if "
-                  "the key is new. The node uses them within a second, without a restart.";
+    made.remedy =
+        "Replace the file of tls.cert, or of the listener's cert, by a renewed certificate, and "
+        "the key's file if the key is new. The node uses them within a second, without a restart.";
     made.since_ms = (end_secs - (expired ? 0 : certificate_notice_secs)) * 1000;
     const auto where = "On " + node_words({made.nodes.front()});
-    if (!first.file.empty() && pod_of(made.nodes.front()).empty())
+    // The commands would overwrite the private key in a PKCS#12 store.
+    const bool is_pem = first.file.ends_with(".crt") || first.file.ends_with(".pem");
+    if (is_pem && pod_of(made.nodes.front()).empty())
       made.commands = {{where + ", with the renewed certificate",
                         "cp renewed.crt " + runtime::shell_word(first.file)},
                        {where + ", check its end",

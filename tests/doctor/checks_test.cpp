@@ -524,6 +524,9 @@ TEST_CASE("exposure") {
   const auto open = [](facts& f) { values(f).network.bind = "0.0.0.0:1992"; };
   well("exposure", "uses TLS and authentication", open);
   expect(
+      "exposure", [](facts& f) { values(f).listeners = {{.name = "A", .bind = "0.0.0.0:9092"}}; },
+      status::warn, "listener.A.bind", "listener.A.protocol");
+  expect(
       "exposure",
       [&](facts& f) {
         open(f);

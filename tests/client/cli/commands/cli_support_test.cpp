@@ -52,6 +52,12 @@ TEST_CASE("support: an issuer shows its keys, but not its address or its paramet
                                                               "level = \"info\"  # default\n");
 }
 
+TEST_CASE("support: a listener shows its protocol, but not its files") {
+  const std::string shown = "[listener.A_B]\nprotocol = \"SSL\"  # a.toml:2\nkey_password_file = ";
+  CHECK(harmless_settings(shown + "\"hunter2\"  # a.toml:3\n") ==
+        shown + "(withheld)  # a.toml:3\n");
+}
+
 TEST_CASE("settings: numbers and addresses stay, other texts say only that they are set") {
   const auto kept = harmless_settings("[node]\n"
                                       "id = 3  # a.toml:2\n"
