@@ -89,6 +89,22 @@ external:
   # A node port or load balancer is refused unless TLS and authentication are required, or this is set.
   allowInsecure: false
 
+# Further ports for clients, each with its own security. A listener needs name, port and protocol:
+#   - name: partners                # up to 10 lowercase letters and digits
+#     port: 9094
+#     protocol: SASL_SSL            # or PLAINTEXT, SSL, SASL_PLAINTEXT
+#     mechanisms: [SCRAM-SHA-512]
+#     clientAuth: none              # or requested, required
+#     tlsSecret: partners-tls       # tls.crt, tls.key, and ca.crt for clientAuth; default: the nodes' Secret
+#     from: []                      # peers of the NetworkPolicy
+#     # Without a host, the listener serves clients in Kubernetes. With {pod}, each pod gets a Service.
+#     host: "{pod}.kafka.example.com"
+#     type: LoadBalancer            # or ClusterIP (default), NodePort
+#     servicePort: 443              # the port to which clients connect; default: port
+#     annotations: {external-dns.alpha.kubernetes.io/hostname: "{pod}.kafka.example.com"}
+#     # loadBalancerClass, loadBalancerSourceRanges and allowInsecure work as in external.
+listeners: []
+
 # `lnc apply` gets these lists after each install and upgrade, and they have the keys of its file.
 topics: []
 # A user is {name: shop}, whose password a Job puts into the Secret NAME-user-shop,

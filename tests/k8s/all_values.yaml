@@ -20,6 +20,16 @@ external:
   loadBalancerClass: example.com/balancer
   loadBalancerSourceRanges: [192.0.2.0/24]
   externalTrafficPolicy: Local
+listeners:
+  - {name: plain, port: 9093, protocol: PLAINTEXT}
+  - name: partners
+    port: 9094
+    protocol: SASL_SSL
+    mechanisms: [PLAIN]
+    type: LoadBalancer
+    host: "{pod}.example.com"
+    servicePort: 443
+    annotations: {example.com/host: "{pod}.example.com"}
 topics:
   - {name: orders, partitions: 6, replicas: 3, max_bytes: 10000000000}
   - {name: shop.state, settings: {cleanup.policy: compact, delete.retention.ms: 604800000}}

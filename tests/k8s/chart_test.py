@@ -71,6 +71,48 @@ class Chart(harness.Test):
             with self.subTest(values), self.assertRaisesRegex(AssertionError, named):
                 chart("--set", values)
 
+    def test_listeners_have_ports_services_and_addresses(self):
+        objects = chart(*ALL_VALUES)
+        self.assertEqual(tomllib.loads(node_file(objects, "config"))["listener"], {
+            "PLAIN": {"bind": "[::]:9093", "protocol": "PLAINTEXT"},
+            "PARTNERS": {"bind": "[::]:9094", "protocol": "SASL_SSL", "mechanisms": ["PLAIN"],
+                         "client_auth": "none"}})
+        container = rendered.pod(objects)["containers"][0]
+        env = {each["name"]: each.get("value") for each in container["env"]}
+        self.assertEqual(env["LANCE_LISTENER_PLAIN_ADVERTISED"], "$(POD_NAME).$(POD_NAMESPACE).svc:9093")
+        self.assertEqual(env["LANCE_LISTENER_PARTNERS_ADVERTISED"], "$(POD_NAME).example.com:443")
+        self.assertIn({"name": "partners", "containerPort": 9094}, container["ports"])
+        for name, ports in (("client", [1992, 9093]), ("4", [1992, 9093]), ("4-partners", [443])):
+            service = one(objects, "Service", f"lance-{name}")
+            self.assertEqual([each["port"] for each in service["spec"]["ports"]], ports)
+        self.assertEqual(service["spec"]["selector"]["statefulset.kubernetes.io/pod-name"], "lance-4")
+        self.assertEqual(annotations(service), {"example.com/host": "lance-4.example.com"})
+        self.assertIn("lance-4.example.com", one(objects, "Certificate")["spec"]["dnsNames"])
+
+    def test_a_listener_without_a_login_is_closed_to_other_namespaces(self):
+        objects = chart("--set-json", "listeners=" + json.dumps([
+            {"name": "plain", "port": 9093, "protocol": "PLAINTEXT"},
+            {"name": "edge", "port": 9094, "protocol": "SSL", "clientAuth": "required", "tlsSecret": "own",
+             "type": "NodePort", "host": "192.0.2.1", "servicePort": 30094}]))
+        peers = {each["ports"][0]["port"]: each.get("from")
+                 for each in one(objects, "NetworkPolicy", "lance-nodes")["spec"]["ingress"]}
+        self.assertNotIn({"namespaceSelector": {}}, peers[9093])
+        self.assertIsNone(peers[9094])
+        self.assertEqual(one(objects, "Service", "lance-edge")["spec"]["ports"][0]["nodePort"], 30094)
+        edge = tomllib.loads(node_file(objects, "config"))["listener"]["EDGE"]
+        self.assertTrue(edge["alone"])
+        self.assertIn(os.path.dirname(edge["ca"]),
+                      [each["mountPath"] for each in rendered.pod(objects)["containers"][0]["volumeMounts"]])
+        self.assertIn("own/ca.crt", str(one(objects, "Job", "lance-secrets")))
+
+    def test_wrong_listeners_are_refused(self):
+        for keys, named in (({"name": "nodes"}, "a name"), ({"port": 9092}, "a port"),
+                            ({"mechanisms": ["PLAIN"]}, "SASL_SSL"), ({"type": "NodePort"}, "needs host"),
+                            ({"type": "LoadBalancer", "host": "a"}, "allowInsecure")):
+            listener = {"name": "edge", "port": 9094, "protocol": "SSL"} | keys
+            with self.subTest(keys), self.assertRaisesRegex(AssertionError, named):
+                chart("--set-json", f"listeners={json.dumps([listener])}")
+
     def test_issuers_and_service_accounts(self):
         issuer = {"url": "https://sso.example.com", "audience": "lance", "prefix": "sso:",
                   "require": {"org.id": ["a", "b"]}, "refresh_s": 600}

@@ -68,6 +68,7 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- include "lance.listenerTables" . -}}
 {{- $issuers := .Values.auth.issuers | default list -}}
 {{- with dig "serviceAccounts" "namespaces" list .Values.auth -}}
 {{- $subjects := list -}}

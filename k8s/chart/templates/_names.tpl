@@ -72,5 +72,12 @@ certificate covers all nine possible nodes; the operator's own needs only the na
 {{- if ne $values.external.host "localhost" -}}
 {{- $names = append $names $values.external.host -}}
 {{- end -}}
+{{- range $listener := $values.listeners -}}
+{{- if and .host (hasSuffix "SSL" .protocol) (not .tlsSecret) -}}
+{{- range until ($own | ternary (int $values.nodes) 9) -}}
+{{- $names = append $names (replace "{pod}" (printf "%s-%d" $name .) $listener.host) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{ concat $names $values.tls.extraNames | uniq | join " " }}
 {{- end }}

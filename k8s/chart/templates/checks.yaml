@@ -3,6 +3,7 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,48}[a-z0-9])?$" $name) -}}
 {{- fail (printf "%q cannot name a StatefulSet and its services: set fullnameOverride to at most 50 lowercase letters, digits and hyphens, beginning with a letter" $name) -}}
 {{- end -}}
+{{- include "lance.checkListeners" . -}}
 {{- with .Values -}}
 {{- if and .tls.certManager.enabled .tls.existingSecret -}}
 {{- fail "set either tls.certManager.enabled or tls.existingSecret" -}}

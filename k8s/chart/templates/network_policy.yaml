@@ -27,6 +27,20 @@ spec:
     {{- if ne $.Values.external.type "ClusterIP" }}
     - ports: [{port: 9092}]
     {{- end }}
+    {{- range $.Values.listeners }}
+    - ports: [{port: {{ .port }}}]
+      {{- if or .from (eq (.type | default "ClusterIP") "ClusterIP") }}
+      from:
+        {{- if or .from $.Values.networkPolicy.clients }}
+        {{- toYaml (.from | default $.Values.networkPolicy.clients) | nindent 8 }}
+        {{- else if include "lance.listenerAuthenticates" . }}
+        - namespaceSelector: {}
+        {{- else }}
+        - podSelector: {}
+        - namespaceSelector: {matchLabels: {lance.clients: "true"}}
+        {{- end }}
+      {{- end }}
+    {{- end }}
     {{- with .metrics }}
     - ports: [{port: 9090}]
       from: {{- toYaml . | nindent 8 }}

@@ -29,6 +29,12 @@
 {{- $users = append $users (include "lance.userSecret" (list $ .)) -}}
 {{- end -}}
 {{- end -}}
+{{- range $listener := .Values.listeners -}}
+{{- with .tlsSecret -}}
+{{- $required = concat $required (list (printf "%s/tls.crt" .) (printf "%s/tls.key" .)) -}}
+{{- if ne ($listener.clientAuth | default "none") "none" }}{{ $required = append $required (printf "%s/ca.crt" .) }}{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- range $required }}{{ $rules = append $rules (dict "resourceNames" (list (dir .)) "verbs" (list "get")) | uniq }}{{ end -}}
 {{- if $required }}{{ $_ := set $env "REQUIRED_KEYS" (join " " $required) }}{{ end -}}
 {{- if $users }}{{ $_ := set $env "USER_SECRETS" (join " " $users) }}{{ end -}}

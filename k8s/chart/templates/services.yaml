@@ -24,7 +24,7 @@ metadata:
     app.kubernetes.io/component: clients
 spec:
   selector: {{- include "lance.selector" . | nindent 4 }}
-  ports: [{name: clients, port: 1992, targetPort: clients}]
+  ports: {{ include "lance.clientPorts" $ }}
 {{- range until (int .Values.nodes) }}
 ---
 # The node advertises this service, whose address outlives the pod and so is never stale in a DNS cache.
@@ -38,7 +38,7 @@ spec:
   publishNotReadyAddresses: true
   selector: {{- include "lance.selector" $ | nindent 4 }}
     statefulset.kubernetes.io/pod-name: {{ $name }}-{{ . }}
-  ports: [{name: clients, port: 1992, targetPort: clients}]
+  ports: {{ include "lance.clientPorts" $ }}
 {{- end }}
 {{- with .Values.external }}
 ---

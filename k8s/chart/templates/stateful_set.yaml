@@ -90,6 +90,9 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: LANCE_NETWORK_ADVERTISED, value: "$(POD_NAME).$(POD_NAMESPACE).svc:1992"}
+            {{- range .Values.listeners }}
+            - {name: LANCE_LISTENER_{{ upper .name }}_ADVERTISED, value: {{ include "lance.listenerAddress" . | quote }}}
+            {{- end }}
             - name: LANCE_CLUSTER_RACK
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ .Values.zones.label }}']"}}
             # With this variable, lnc finds /etc/lance/contexts and needs no flags in the pod.
@@ -100,6 +103,9 @@ spec:
             - {name: external, containerPort: 9092}
             - {name: http, containerPort: 8080}
             - {name: metrics, containerPort: 9090}
+            {{- range .Values.listeners }}
+            - {name: {{ quote .name }}, containerPort: {{ .port }}}
+            {{- end }}
           # A start needs a majority of the nodes, so a node may wait for an hour before it is restarted.
           startupProbe:
             httpGet: {path: /health/startup, port: http}
@@ -122,6 +128,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/lance}
             - {name: settings, mountPath: /etc/lance, readOnly: true}
+            {{- range .Values.listeners }}{{ if .tlsSecret }}
+            - {name: listener-{{ .name }}, mountPath: /etc/lance-listener-{{ .name }}, readOnly: true}
+            {{- end }}{{ end }}
             {{- range $volume, $used := dict "tls" .Values.tls.enabled "admin" .Values.auth.enabled "zone" .Values.zones.fromNode "registry-password" .Values.registry.passwordSecret "registry-ca" .Values.registry.caSecret "mirror" (.Values.mirror).credentialsSecret "remote-ca" $remote.caSecret "remote-credentials" $remote.credentialsSecret "remote-token" $remote.stsEndpoint "account" (include "lance.trustsAccounts" .) }}
             {{- if $used }}
             - {name: {{ $volume }}, mountPath: /etc/lance-{{ $volume }}, readOnly: true}
@@ -134,6 +143,9 @@ spec:
               - {path: lance.toml, fieldRef: {fieldPath: "metadata.annotations['lance/config']"}}
               - {path: acl, fieldRef: {fieldPath: "metadata.annotations['lance/acl']"}}
               - {path: contexts, fieldRef: {fieldPath: "metadata.annotations['lance/contexts']"}}
+        {{- range .Values.listeners }}{{ if .tlsSecret }}
+        - {name: listener-{{ .name }}, secret: {secretName: {{ quote .tlsSecret }}, defaultMode: 0440}}
+        {{- end }}{{ end }}
         {{- if .Values.tls.enabled }}
         - {name: tls, secret: {secretName: {{ include "lance.tlsSecret" . }}, defaultMode: 0440}}
         {{- end }}
