@@ -111,14 +111,16 @@ struct cluster_log {
   std::vector<node_id> learners{};
   byte_offset end{}; ///< committed
   std::vector<follower_lag> lag{};
-  /// What the topic's policy asks for; a cluster with fewer nodes places fewer. 0: an older server
-  /// does not tell.
+  /// The partition's replication factor; a cluster with fewer nodes places fewer. 0: an older
+  /// server does not tell.
   std::uint32_t replicas_wanted = 0;
   /// Nodes whose replicas are corrupted and not rebuilt yet, as these nodes report.
   std::vector<node_id> damaged{};
   /// For how long the leader of `__meta` has known no leader of this log; 0: it knows one, has just
   /// begun to lead itself, or is older.
   std::uint64_t leaderless_secs = 0;
+  /// The replicas before an unfinished move that changes their number.
+  std::vector<node_id> previous{};
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);
     io("partition", self.partition);
@@ -134,6 +136,7 @@ struct cluster_log {
     io("replicas_wanted", self.replicas_wanted, {.sparse = true});
     io("damaged", self.damaged, {.sparse = true, .count_max = topic_replicas_max});
     io("leaderless_secs", self.leaderless_secs, {.sparse = true});
+    io("previous", self.previous, {.sparse = true, .count_max = topic_replicas_max});
   }
   friend bool operator==(const cluster_log&, const cluster_log&) = default;
 };
@@ -239,12 +242,15 @@ struct move_replicas_request {
   /// Sent by a node after a declared loss: the log has lost all replicas, and is restored on the
   /// first one of `replicas`.
   bool restore = false;
+  /// The move may change the partition's replication factor, but not to less than its topic's.
+  bool resize = false;
   static void layout(auto& self, auto& io) {
     io("topic", self.topic, {.required = true});
     io("partition", self.partition);
     io("replicas", self.replicas, {.required = true, .count_max = topic_replicas_max});
     io("lost", self.lost, {.sparse = true, .count_max = topic_replicas_max});
     io("restore", self.restore, {.sparse = true});
+    io("resize", self.resize, {.sparse = true});
   }
   friend bool operator==(const move_replicas_request&, const move_replicas_request&) = default;
 };

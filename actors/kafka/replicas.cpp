@@ -102,6 +102,8 @@ class partition_rows {
 
 /// A replica is being added, or removed. Without a report of the leader there is nothing to tell.
 bool moves(const wire::cluster_log& log) {
+  if (!log.previous.empty())
+    return true;
   return !log.voters.empty() &&
          !(without(log.replicas, log.voters).empty() && without(log.voters, log.replicas).empty());
 }
@@ -156,12 +158,13 @@ handle_list_partition_reassignments(request_context& host,
     if (fresh)
       answer.topics.emplace_back().name = host.keep(log.topic);
     auto* topic = &answer.topics[place->second];
-    const auto removed = without(log.voters, log.replicas);
+    const auto& before = log.previous.empty() ? log.voters : log.previous;
+    const auto removed = without(before, log.replicas);
     auto all = log.replicas;
     std::ranges::copy(removed, std::back_inserter(all));
     topic->partitions.push_back({.partition_index = static_cast<std::int32_t>(log.partition),
                                  .replicas = ids_of(all),
-                                 .adding_replicas = ids_of(without(log.replicas, log.voters)),
+                                 .adding_replicas = ids_of(without(log.replicas, before)),
                                  .removing_replicas = ids_of(removed)});
   }
   co_return answer;
@@ -170,8 +173,10 @@ handle_list_partition_reassignments(request_context& host,
 namespace {
 
 // A cancelled move keeps its leader and the replicas that were to leave. Some new replicas may vote
-// already, and the placement does not record which ones are new.
+// already, and the placement records which ones are new only if their number changes.
 std::vector<node_id> replicas_after_cancel(const wire::cluster_log& log) {
+  if (!log.previous.empty())
+    return log.previous;
   auto kept = log.voters;
   std::ranges::stable_sort(kept, {}, [&](node_id node) {
     return std::pair{node != log.leader, std::ranges::count(log.replicas, node)};
@@ -181,9 +186,13 @@ std::vector<node_id> replicas_after_cancel(const wire::cluster_log& log) {
 }
 
 task<outcome> move(request_context& host, const wire::cluster_log& log,
-                   const std::optional<std::vector<std::int32_t>>& replicas) {
+                   const std::optional<std::vector<std::int32_t>>& replicas, bool may_resize) {
   wire::move_replicas_request wanted{log.topic, log.partition, {}};
+  wanted.resize = replicas ? may_resize : !log.previous.empty();
   if (replicas) {
+    if (!may_resize && replicas->size() != log.replicas.size())
+      co_return outcome{error_code::invalid_replication_factor,
+                        "the request forbids a change of the replication factor"};
     for (const auto id : *replicas) {
       if (id < 0 || id > std::numeric_limits<std::uint16_t>::max())
         co_return outcome{error_code::invalid_replica_assignment,
@@ -196,7 +205,7 @@ task<outcome> move(request_context& host, const wire::cluster_log& log,
     co_return outcome{error_code::no_reassignment_in_progress,
                       "the partition is not being reassigned"};
   }
-  if (wanted.replicas == log.replicas)
+  if (wanted.replicas == log.replicas && log.previous.empty())
     co_return outcome{};
   const auto reply = co_await host.ask(command::move_replicas, bytes_of(encode(wanted)));
   co_return outcome_of(host, reply);
@@ -225,7 +234,7 @@ handle_alter_partition_reassignments(request_context& host,
       const auto* log = rows.find(topic.name, each.partition_index);
       outcome done{error_code::unknown_topic_or_partition, no_partition};
       if (log != nullptr)
-        done = co_await move(host, *log, each.replicas);
+        done = co_await move(host, *log, each.replicas, request.allow_replication_factor_change);
       to.partitions.push_back({each.partition_index, number_of(done.code), done.why});
     }
   }

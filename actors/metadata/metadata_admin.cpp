@@ -10,6 +10,8 @@
 #include "actors/metadata/metadata_bucket.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/replication_factor.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/released_formats.hpp"
 #include "runtime/saved_text.hpp"
 #include "wire/cluster_commands.hpp"
@@ -44,6 +46,23 @@ std::string missing_voters(const std::vector<wire::cluster_log>& logs) {
             " voters";
   }
   return count > named_max ? text + ", and " + std::to_string(count - named_max) + " more" : text;
+}
+
+// Returns why the move cannot change the number of the partition's replicas, or an empty text.
+std::string why_not_resized(const cluster::topology& places, const cluster::topic& topic,
+                            const cluster::log_placement& placed,
+                            const wire::move_replicas_request& asked) {
+  if (!asked.resize || !asked.lost.empty() || topic.id == cluster::default_topic_id)
+    return "the partition has a replication factor of " +
+           std::to_string(cluster::replication_factor(topic, placed)) + ": name as many nodes";
+  if (asked.replicas.size() < topic.policy.replicas && asked.replicas != placed.previous)
+    return "the topic has a replication factor of " + std::to_string(topic.policy.replicas) +
+           ": name as many nodes, or first lower it with lnc topic set " + topic.name +
+           " --replicas " + std::to_string(asked.replicas.size());
+  if (places.formats() < runtime::partition_factor_level)
+    return "a reassignment can raise the replication factor only after lnc cluster upgrade "
+           "--finish";
+  return {};
 }
 
 } // namespace
@@ -309,19 +328,23 @@ void metadata_actor::admin_part::move(const reply_address& to,
       return refuse(
           node,
           " lost its replica: it can get a new one after the partition has recovered without it");
-  const auto* topic = actor_.contents_.topics.find(placed->topic);
-  const std::size_t copies = topic == nullptr ? 1 : topic->policy.replicas;
+  const auto& topic = *actor_.contents_.topics.find(asked.topic);
+  const std::size_t copies = cluster::replication_factor(topic, *placed);
   const auto fewest = std::min(copies, cluster::active_nodes(places));
   // Else it would be refilled, or thinned out, within a second. After a loss that is welcome.
   const auto most = asked.lost.empty() ? copies : std::max(copies, placed->replicas.size());
-  if (asked.replicas.size() > most || (asked.lost.empty() && asked.replicas.size() < fewest))
-    return actor_.refuse(to, errc::invalid_request,
-                         "the topic has a replication factor of " + std::to_string(copies) +
-                             ": name as many nodes");
+  const bool resizes = asked.replicas.size() > most ||
+                       (asked.lost.empty() && asked.replicas.size() < fewest) ||
+                       (asked.resize && asked.replicas == placed->previous);
+  if (resizes)
+    if (const auto why = why_not_resized(places, topic, *placed, asked); !why.empty())
+      return actor_.refuse(to, errc::invalid_request, why);
   // If no replica remains, a new one declines its election, and the log is restored on its node.
   const bool may_lose_all = places.formats() >= runtime::recovery_level;
   auto planned = places.plan_places(placed->log, asked.replicas,
                                     may_lose_all ? std::vector<node_id>{} : asked.lost);
+  if (planned && resizes)
+    cluster::resize_partition(topic, placed->replicas, std::get<cluster::log_placed>(*planned).row);
   if (planned && may_lose_all)
     std::ranges::copy_if(
         asked.lost, std::back_inserter(std::get<cluster::log_placed>(*planned).row.lost), is_open);
@@ -475,7 +498,19 @@ bool metadata_actor::admin_part::set_replication(const control_request& request,
     unanswered_.push_back({to, row.id, actor_.clock_.steady_ns(), who});
     answer_changes();
   };
-  actor_.set_policy(request, topic->id, asked, changed);
+  // The topic's new factor replaces those of its partitions. The second turn begins when the tables
+  // have these placements.
+  const auto resized = [this, changed](const cluster::topic& row) {
+    leader_.take_turn([this, row] {
+      for (const auto& each : cluster::factors_to_reset(row, actor_.contents_.places))
+        leader_.write(each, [](const journal_writer::outcome&) {});
+    });
+    leader_.take_turn([changed, row] { changed(row); });
+  };
+  if (asked.policy.replicas)
+    actor_.set_policy(request, topic->id, asked, resized);
+  else
+    actor_.set_policy(request, topic->id, asked, changed);
   return true;
 }
 

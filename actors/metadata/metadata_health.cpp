@@ -6,6 +6,7 @@
 #include "actors/messages/group_logs.hpp"
 #include "cluster/health/loss_findings.hpp"
 #include "cluster/health/wording.hpp"
+#include "cluster/metadata/replication_factor.hpp"
 #include "cluster/metadata/topic_retention.hpp"
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
@@ -213,10 +214,11 @@ wire::cluster_log metadata_actor::health_part::row_of(const cluster::log_placeme
   row.log = placed.log;
   row.partition = placed.partition;
   row.replicas = placed.replicas;
+  row.previous = placed.previous;
   if (const auto* topic = actor_.contents_.topics.find(placed.topic)) {
     row.topic = topic->name;
     row.mode = topic->policy.mode;
-    row.replicas_wanted = topic->policy.replicas;
+    row.replicas_wanted = cluster::replication_factor(*topic, placed);
     // It follows the nodes' configuration: there is nothing that an operator could change.
     if (topic->id == cluster::default_topic_id)
       row.replicas_wanted = static_cast<std::uint32_t>(placed.replicas.size());

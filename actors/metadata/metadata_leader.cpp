@@ -58,6 +58,10 @@ void metadata_actor::leader_part::work() {
       if (what.made && what.refusal == errc{})
         work(); // once the others are in the tables, too
     });
+  // A pending change of a topic may outdate the plan. The next repair then plans again.
+  if (const auto raise = duties_.take_raise(); raise && !actor_.turns_.taken())
+    actor_.turns_.write(actor_.journal_, cluster::encode(*raise),
+                        [this](const journal_writer::outcome&) { check_soon(); });
 }
 
 std::vector<cluster::topology_entry> metadata_actor::leader_part::next() {

@@ -57,6 +57,7 @@ result<entry_kind> kind_of(byte_view entry) noexcept {
   case entry_kind::formats_raised:
   case entry_kind::removed_node_kept:
   case entry_kind::group_logs_recovered:
+  case entry_kind::resized_log_placed:
   case entry_kind::throttles_kept:
   case entry_kind::token_kept:
   case entry_kind::token_with_keys_kept:

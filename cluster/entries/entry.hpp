@@ -57,6 +57,7 @@ enum class entry_kind : std::uint8_t {
   acls_added = 0x18, ///< This kind and the next need format level 4.
   acls_removed = 0x19,
   group_logs_recovered = 0x1a, ///< The entry needs format level 4.
+  resized_log_placed = 0x1d,   ///< The entry needs format level 6.
   throttles_kept = 0x1e,       ///< The entry needs format level 5.
   offset_committed = 0x20,
   offsets_dropped = 0x21,
@@ -115,7 +116,7 @@ enum class entry_family : std::uint8_t {
 [[nodiscard]] constexpr entry_family family_of(entry_kind kind) noexcept {
   const auto number = static_cast<std::uint8_t>(kind);
   if (kind == entry_kind::removed_node_kept || kind == entry_kind::group_logs_recovered ||
-      kind == entry_kind::throttles_kept)
+      kind == entry_kind::resized_log_placed || kind == entry_kind::throttles_kept)
     return entry_family::topology;
   if (kind >= entry_kind::mirror_link_kept && kind <= entry_kind::mirror_offsets_saved)
     return entry_family::mirrors;

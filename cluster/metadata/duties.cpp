@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "cluster/metadata/replication_factor.hpp"
+
 namespace lance::cluster {
 
 std::size_t active_nodes(const topology& places, std::span<const node_id> without) {
@@ -206,8 +208,8 @@ std::optional<topology_entry> log_to_move(const topology& places, std::span<cons
 
 std::optional<topology_entry> log_to_refill(const topology& places, const topic& row,
                                             std::span<const node_id> away) {
-  const auto most = std::min<std::size_t>(row.policy.replicas, active_nodes(places));
-  if (most == 0)
+  const auto active = active_nodes(places);
+  if (active == 0)
     return std::nullopt;
   const auto here = active_nodes(places, away);
   const auto is_away = [&](node_id node) {
@@ -219,7 +221,9 @@ std::optional<topology_entry> log_to_refill(const topology& places, const topic&
     if (placed == nullptr || !placed->leaving.empty())
       continue;
     const auto now = placed->replicas.size();
-    const auto least = now > row.policy.replicas ? most : now + 1;
+    const std::size_t factor = replication_factor(row, *placed);
+    const auto most = std::min(factor, active);
+    const auto least = now > factor ? most : now + 1;
     // A plan looks at all partitions: only what can succeed is tried.
     const auto reached =
         here + static_cast<std::size_t>(std::ranges::count_if(placed->replicas, is_away));
@@ -246,7 +250,7 @@ std::vector<topology_entry> logs_to_spread(const metadata& topics, const topolog
         !std::ranges::all_of(placed.replicas, is_active))
       continue;
     const auto* row = topics.find(placed.topic);
-    if (row == nullptr || row->policy.replicas < active.size())
+    if (row == nullptr || replication_factor(*row, placed) < active.size())
       continue;
     auto replicas = placed.replicas;
     for (const auto node : active)

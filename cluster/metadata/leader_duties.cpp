@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/replication_factor.hpp"
 #include "runtime/log.hpp"
 
 namespace lance::cluster {
@@ -93,6 +94,7 @@ std::vector<topology_entry> leader_duties::repair(const duty_facts& now, greeted
   paused_.forget_ended(now.places);
   if (auto entries = take_reported(now); !entries.empty())
     return entries;
+  raise_ = topic_to_raise(now.topics, now.places);
   greeted.look_at(now.places); // another node may have led meanwhile
   if (auto entries = replace_wiped(now, greeted); !entries.empty())
     return entries;
@@ -125,7 +127,13 @@ std::vector<topology_entry> leader_duties::take_reported(const duty_facts& now) 
     if (report.outdated)
       continue;
     const auto& facts = report.facts;
-    if (const auto* placed = now.places.find(log); placed != nullptr && !placed->leaving.empty())
+    const auto* placed = now.places.find(log);
+    if (placed != nullptr)
+      if (auto entry = factor_to_settle(now.topics, *placed, facts.voters)) {
+        entries.push_back(std::move(*entry));
+        continue;
+      }
+    if (placed != nullptr && !placed->leaving.empty())
       if (auto entry = now.places.plan_left(log, {facts.voters, facts.learners})) {
         auto resumed = paused_.resume(now.places, std::get<log_placed>(*entry).row, facts.voters);
         entries.push_back(std::move(*entry));

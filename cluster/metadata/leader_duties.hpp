@@ -9,6 +9,7 @@
 #include <deque>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "cluster/metadata/deletion_holds.hpp"
@@ -58,6 +59,10 @@ class leader_duties {
   /// after each of them. None: there is nothing to do.
   [[nodiscard]] std::vector<topology_entry> next(const duty_facts& now, greeted_nodes& greeted);
 
+  /// Returns the higher replication factor of a topic, if the last call of next() has found one
+  /// due.
+  [[nodiscard]] std::optional<metadata_entry> take_raise() { return std::exchange(raise_, {}); }
+
  private:
   [[nodiscard]] std::optional<topology_entry> node_to_admit(const duty_facts& now,
                                                             const greeted_nodes& greeted) const;
@@ -69,6 +74,7 @@ class leader_duties {
 
   log_reports& reports_;
   deletion_holds deletions_;
+  std::optional<metadata_entry> raise_{};
   paused_moves paused_;
   std::deque<topic_id> to_place_;
   bool repairs_due_ = false;

@@ -24,6 +24,7 @@ std::vector<topology_entry> without_others(const topology& places, node_id self)
     alone.replicas = alone.created = only;
     alone.leaving.clear();
     alone.lost.clear();
+    alone.previous.clear();
     if (alone != placed)
       entries.emplace_back(log_placed{std::move(alone)});
   }

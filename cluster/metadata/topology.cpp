@@ -322,6 +322,8 @@ result<> topology::change(const log_placed& entry) {
     at->second.replicas = row.replicas;
     at->second.leaving = row.leaving;
     at->second.lost = row.lost;
+    at->second.factor = row.factor;
+    at->second.previous = row.previous;
     at->second.created = row.created;
     at->second.start = std::max(at->second.start, row.start);
     return {};

@@ -84,6 +84,10 @@ struct log_placement {
   /// Those of them whose copies are lost for good, as an operator said: the group goes on without
   /// their votes.
   std::vector<node_id> lost{};
+  /// The partition's own replication factor, or 0: see replication_factor.hpp.
+  std::uint8_t factor = 0;
+  /// The replicas before an unfinished change of the factor, to which a cancellation returns.
+  std::vector<node_id> previous{};
 
   /// Replicas that there are, wanted or not, and those whose votes still count.
   [[nodiscard]] bool on(node_id node) const noexcept {
@@ -156,8 +160,15 @@ struct throttles_kept {
 /// A log's replicas as they are to be. Its start stays what it was; a new one begins at `start`.
 struct log_placed {
   log_placement row;
-  static constexpr auto kind = entry_kind::log_placed;
-  static void layout(auto& self, auto& io) { log_placement::layout(self.row, io); }
+  static constexpr std::array kinds{entry_kind::log_placed, entry_kind::resized_log_placed};
+  [[nodiscard]] bool form() const noexcept { return row.factor != 0 || !row.previous.empty(); }
+  static void layout(auto& self, auto& io, bool is_resized) {
+    if (is_resized) {
+      io(self.row.factor, {.most = members_max});
+      io(self.row.previous, {.count_max = members_max, .width = 1});
+    }
+    log_placement::layout(self.row, io);
+  }
   friend bool operator==(const log_placed&, const log_placed&) = default;
 };
 /// What retention decided, or of an internal log its being summed up. Never goes back.

@@ -32,10 +32,10 @@ bool consistent(const log_placed& entry) {
   auto all = row.replicas;
   all.insert(all.end(), row.leaving.begin(), row.leaving.end());
   return distinct(std::move(all)) && distinct(row.created) && distinct(row.lost) &&
-         std::ranges::all_of(row.lost, leaves) && !row.replicas.empty() && !row.created.empty() &&
-         row.replicas.size() <= members_max && row.created.size() <= members_max &&
-         row.topic <= topic_id_max && row.partition < wire::topic_partitions_max &&
-         is_log(row.log, row.topic, row.partition);
+         distinct(row.previous) && std::ranges::all_of(row.lost, leaves) && !row.replicas.empty() &&
+         !row.created.empty() && row.replicas.size() <= members_max &&
+         row.created.size() <= members_max && row.topic <= topic_id_max &&
+         row.partition < wire::topic_partitions_max && is_log(row.log, row.topic, row.partition);
 }
 bool consistent(const next_partition_log& entry) {
   return entry.value >= first_partition_log && entry.value <= internal_logs;

@@ -146,7 +146,7 @@ result<> restored_meta::take_place(topology_entry entry, node_id self) {
     return {};
   if (auto* placed = std::get_if<log_placed>(&entry)) {
     auto& row = placed->row;
-    row = {row.log, row.topic, row.partition, {self}, row.start, {self}, {}, {}};
+    row = {row.log, row.topic, row.partition, {self}, row.start, {self}, {}, {}, row.factor};
   }
   if (auto* moved = std::get_if<log_start_moved>(&entry);
       moved != nullptr && moved->log.value >= internal_logs) {

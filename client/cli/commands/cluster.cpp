@@ -360,6 +360,7 @@ exit_code move(context& shared, const cluster_options& options) {
     request.replicas.emplace_back(node);
   for (const auto node : options.lost)
     request.lost.emplace_back(node);
+  request.resize = request.lost.empty();
   if (!wire::decode_move_replicas(as_bytes(wire::encode(request))))
     return shared.wrong_usage("cluster move: name 1 to 9 different nodes");
   if (wanted.topic == group_logs_name)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <set>
 
 #include "client/admin/replica_change.hpp"
 #include "client/cli/output/losses.hpp"
@@ -92,8 +93,10 @@ class topic_setter {
     if (!cluster)
       return;
     std::vector<std::string> fewer;
+    std::set<std::string> seen;
     for (const auto& log : cluster->logs)
-      if (log.partition == 0 && !log.topic.empty() && log.replicas_wanted > *policy.replicas)
+      if (!log.topic.empty() && log.replicas_wanted > *policy.replicas &&
+          seen.insert(log.topic).second)
         fewer.push_back(log.topic);
     if (!fewer.empty())
       warn_of_loss(shared_, "all replicas of each partition but " +

@@ -1,0 +1,69 @@
+#include "cluster/metadata/replication_factor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace lance::cluster {
+
+std::uint32_t replication_factor(const topic& row, const log_placement& placed) {
+  return std::max<std::uint32_t>(row.policy.replicas, placed.factor);
+}
+
+void resize_partition(const topic& row, const std::vector<node_id>& replaced,
+                      log_placement& planned) {
+  const auto count = planned.replicas.size();
+  planned.factor = static_cast<std::uint8_t>(count > row.policy.replicas ? count : 0);
+  if (planned.previous.empty())
+    planned.previous = replaced;
+  else if (planned.previous == planned.replicas)
+    planned.previous.clear();
+}
+
+std::optional<topology_entry> factor_to_settle(const metadata& topics, const log_placement& placed,
+                                               const std::vector<node_id>& voters) {
+  if (placed.factor == 0 && placed.previous.empty())
+    return std::nullopt;
+  const auto* row = topics.find(placed.topic);
+  if (row == nullptr || !placed.leaving.empty() ||
+      !std::ranges::is_permutation(placed.replicas, voters))
+    return std::nullopt;
+  auto settled = placed;
+  settled.previous.clear();
+  if (settled.factor <= row->policy.replicas)
+    settled.factor = 0;
+  if (settled == placed)
+    return std::nullopt;
+  return log_placed{std::move(settled)};
+}
+
+std::optional<metadata_entry> topic_to_raise(const metadata& topics, const topology& places) {
+  for (const auto& [id, row] : topics.topics()) {
+    std::uint32_t lowest = wire::topic_replicas_max;
+    for (std::uint32_t at = 0; at < row.policy.partitions && lowest > row.policy.replicas; ++at) {
+      const auto* placed = places.find(id, at);
+      const bool is_complete = placed != nullptr && placed->previous.empty();
+      lowest = is_complete ? std::min<std::uint32_t>(lowest, placed->factor) : 0;
+    }
+    if (lowest <= row.policy.replicas)
+      continue;
+    if (auto planned = topics.plan_set_policy(id, {.replicas = lowest}))
+      return *std::move(planned);
+  }
+  return std::nullopt;
+}
+
+std::vector<topology_entry> factors_to_reset(const topic& row, const topology& places) {
+  std::vector<topology_entry> entries;
+  for (std::uint32_t partition = 0; partition < row.policy.partitions; ++partition) {
+    const auto* placed = places.find(row.id, partition);
+    if (placed == nullptr || (placed->factor == 0 && placed->previous.empty()))
+      continue;
+    auto reset = *placed;
+    reset.factor = 0;
+    reset.previous.clear();
+    entries.emplace_back(log_placed{std::move(reset)});
+  }
+  return entries;
+}
+
+} // namespace lance::cluster
