@@ -1,0 +1,22 @@
+// The users of SASL/PLAIN in a broker's JAAS configuration. Errors never quote that text.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/listener.hpp"
+#include "runtime/result.hpp"
+
+namespace lance::config {
+
+/// Returns the options `user_NAME` of PlainLoginModule in the section `LISTENER.KafkaServer`, or
+/// else in `KafkaServer`. Rejects a login module that Kafka does not ship. Blocks on the file.
+[[nodiscard]] tl::expected<std::vector<plain_user>, std::string>
+read_jaas_users(const std::string& path, std::string_view listener);
+
+/// Does the same for the value of a setting `sasl.jaas.config`.
+[[nodiscard]] tl::expected<std::vector<plain_user>, std::string>
+parse_jaas_users(std::string_view entry);
+
+} // namespace lance::config
