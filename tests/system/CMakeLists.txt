@@ -58,6 +58,7 @@ set_tests_properties("system: tests of the published Rust client" PROPERTIES TIM
 
 lance_system_test("addresses" SCRIPT cluster/addresses_test.py)
 lance_system_test("balancing" SCRIPT cluster/balance_test.py)
+lance_system_test("replication factor" SCRIPT cluster/replication_factor_test.py)
 lance_system_test("a lost partition" SCRIPT cluster/lost_partition_test.py)
 lance_system_test("cluster administration" SCRIPT cluster/cluster_admin_test.py
   ARGS Administration Newcomer Starting Access)

@@ -328,7 +328,7 @@ TEST_CASE("changes are asked for as they were typed") {
   CHECK(there.asked() == R"({"node":4,"peer":"d:1993"})");
   CHECK(there.lnc({"cluster", "move", "orders/0", "2,3"}).out ==
         "orders/0: leader 1, replicas 2,3\n");
-  CHECK(there.asked() == R"({"partition":0,"replicas":[2,3],"topic":"orders"})");
+  CHECK(there.asked() == R"({"partition":0,"replicas":[2,3],"resize":true,"topic":"orders"})");
   (void)there.lnc({"cluster", "move", "orders/0", "03", "--lost", "01,02"}); // nothing is octal
   CHECK(there.asked() == R"({"lost":[1,2],"partition":0,"replicas":[3],"topic":"orders"})");
   (void)there.lnc({"cluster", "move", "orders/0", "3", "--lost", "1,2"});
