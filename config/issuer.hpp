@@ -18,6 +18,9 @@ struct issuer_section {
   std::string audience_claim = "aud";
   std::string user_claim = "sub";
   std::string groups_claim{};
+  std::string groups_separator{}; ///< Each of these characters divides a claim that is one text.
+  std::string missing_groups{};   ///< "deny", "empty", or empty for the cluster's default.
+  std::vector<std::string> users_without_groups{}; ///< Patterns of names without the prefix.
 
   std::string jwks_url{};
   std::string jwks_file{};

@@ -30,6 +30,8 @@ constexpr std::array issuer_text_keys{
     issuer_text_key{"audience_claim", &issuer_section::audience_claim},
     issuer_text_key{"user_claim", &issuer_section::user_claim},
     issuer_text_key{"groups_claim", &issuer_section::groups_claim},
+    issuer_text_key{"groups_separator", &issuer_section::groups_separator},
+    issuer_text_key{"missing_groups", &issuer_section::missing_groups},
     issuer_text_key{"jwks_url", &issuer_section::jwks_url},
     issuer_text_key{"jwks_file", &issuer_section::jwks_file},
     issuer_text_key{"jwks_token_file", &issuer_section::jwks_token_file},
@@ -59,6 +61,7 @@ class issuer_reader {
     check_presence();
     check_addresses();
     check_names();
+    check_groups();
     return std::move(issuer_);
   }
 
@@ -74,6 +77,8 @@ class issuer_reader {
   void read_key(std::string_view name, const toml::node& value) {
     if (name == "require")
       return read_require(value);
+    if (name == "users_without_groups")
+      return read_exempt_users(value);
     if (name == "parameters")
       return read_parameters(value);
     if (name == "refresh_s") {
@@ -96,6 +101,7 @@ class issuer_reader {
     std::vector<std::string> names{"require", "parameters", "refresh_s"};
     for (const auto& each : issuer_text_keys)
       names.emplace_back(each.name);
+    names.emplace_back("users_without_groups");
     const auto near = runtime::nearest(name, names);
     reject(name, near.empty() ? "is not a key; write the keys of [auth] above [[auth.issuer]]"
                               : "is not a key; did you mean " + near + '?');
@@ -117,6 +123,30 @@ class issuer_reader {
       if (patterns.empty())
         return reject("require", rule);
     }
+  }
+
+  void read_exempt_users(const toml::node& value) {
+    const auto* list = value.as_array();
+    if (list == nullptr || !(list->empty() || list->is_homogeneous(toml::node_type::string)))
+      return reject("users_without_groups", R"(must be a list of patterns: ["service-account-*"])");
+    for (const auto& each : *list)
+      issuer_.users_without_groups.push_back(each.as_string()->get());
+  }
+
+  void check_groups() {
+    const auto& missing = issuer_.missing_groups;
+    if (!missing.empty() && missing != "deny" && missing != "empty")
+      reject("missing_groups",
+             R"(must be "deny", or "empty" if the issuer omits only empty lists)");
+    if (issuer_.groups_claim.empty() && !(missing.empty() && issuer_.groups_separator.empty() &&
+                                          issuer_.users_without_groups.empty()))
+      reject("groups_claim",
+             "is missing, so the other keys about groups have no effect: set it, or remove them");
+    for (const auto& each : issuer_.users_without_groups)
+      if (each.starts_with("User:") ||
+          (!issuer_.prefix.empty() && each.starts_with(issuer_.prefix)))
+        reject("users_without_groups",
+               "takes names as the token has them, without User: or the prefix");
   }
 
   void read_parameters(const toml::node& value) {
@@ -220,6 +250,10 @@ std::string issuer_toml(const issuer_section& issuer) {
       add(list, in_quotes(each));
     add(claims, in_quotes(claim) + " = [" + list + ']');
   }
+  std::string exempt;
+  for (const auto& each : issuer.users_without_groups)
+    add(exempt, in_quotes(each));
+  text += "users_without_groups = [" + exempt + "]\n";
   std::string parameters;
   for (const auto& [name, value] : issuer.parameters)
     add(parameters, in_quotes(name) + " = " + in_quotes(value));

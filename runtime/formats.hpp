@@ -64,6 +64,7 @@
 //                          replication factors of single partitions
 //                          mirrors: the source's offset beside a committed one, further kinds of
 //                          marks, the step `quieting` before `sealing`, and reports of forwarders
+//                          the entry with a source's choice for tokens without groups
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 //
@@ -89,6 +90,8 @@ inline constexpr std::uint32_t newest_record_from_level = 6;
 inline constexpr std::uint32_t idle_connections_level = 6;
 /// Clusters that were founded at this level also give retention.bytes Kafka's meaning by default.
 inline constexpr std::uint32_t retention_rule_level = 6;
+/// In clusters that were founded at this level, a token without its groups matches their DENYs.
+inline constexpr std::uint32_t missing_groups_level = 6;
 
 /// The version of a data directory's uuid tells the build that made the directory: b5a2e1e wrote 4,
 /// ab4d1c9 wrote 8, 7cc3a4d wrote 9, 2b7aa40 wrote 10, 76962d8 wrote 11.

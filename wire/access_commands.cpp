@@ -50,8 +50,8 @@ namespace {
 
 /// The one member of the object says what changes: one name for each alternative.
 constexpr std::array<const char*, std::variant_size_v<access_change>> change_names{
-    "add_token", "revoke_token", "allow",    "deny",       "withdraw",
-    "quota",     "password",     "add_acls", "remove_acls"};
+    "add_token", "revoke_token", "allow",    "deny",        "withdraw",
+    "quota",     "password",     "add_acls", "remove_acls", "missing_groups"};
 
 /// What that member has: an object, or a name alone.
 template <class Change>

@@ -15,6 +15,7 @@
 #include "runtime/result.hpp"
 #include "wire/acl.hpp"
 #include "wire/layout.hpp"
+#include "wire/missing_groups.hpp"
 
 namespace lance::wire {
 
@@ -98,7 +99,10 @@ struct access_description {
   std::optional<bool> password_matches{};
   /// The caller does not see all stored entries of these kinds: topics, quotas.
   std::vector<std::string> hidden{};
-  std::vector<rule_facts> file_rules{}; ///< The rules in `auth.acl` of the node that answers.
+  std::vector<rule_facts> file_rules{};      ///< The rules in `auth.acl` of the node that answers.
+  std::string authorizer{};                  ///< `kafka` or `none`; empty for LANCE's own.
+  std::vector<std::string> group_prefixes{}; ///< Prefixes of the issuers with `groups_claim`.
+  missing_groups_policy missing_groups{};    ///< Set only while a DENY names a group.
   static void layout(auto& self, auto& io) {
     io("tokens", self.tokens);
     io("rules", self.rules);
@@ -110,6 +114,9 @@ struct access_description {
     io("password_matches", self.password_matches, {.sparse = true});
     io("hidden", self.hidden, {.sparse = true});
     io("file_rules", self.file_rules, {.sparse = true});
+    io("authorizer", self.authorizer, {.sparse = true});
+    io("group_prefixes", self.group_prefixes, {.sparse = true});
+    io("missing_groups", self.missing_groups, {.sparse = true});
   }
   friend bool operator==(const access_description&, const access_description&) = default;
 };
@@ -232,7 +239,7 @@ struct removed_acls {
 /// Answered with `80`, `{}`.
 using access_change =
     std::variant<new_token, revoked_token, rule_facts, denied_identity, withdrawn_rights,
-                 quota_facts, changed_password, added_acls, removed_acls>;
+                 quota_facts, changed_password, added_acls, removed_acls, missing_groups_policy>;
 
 [[nodiscard]] std::string encode(const access_change& change);
 [[nodiscard]] result<access_change> decode_change_access(byte_view payload);

@@ -19,6 +19,13 @@ inline constexpr std::string_view clients_report_kind = "clients";
 inline constexpr std::size_t client_text_bytes_max = 255;
 inline constexpr std::size_t client_topics_max = 1'000;
 inline constexpr std::size_t queried_topics_max = 200;
+inline constexpr std::size_t client_groups_max = 64;
+
+/// In bytes, the members that 0.6.0 has added follow the report, where older readers ignore them.
+template <class Io>
+concept lays_out_bytes = requires(Io& io) {
+  io.gap(1);
+};
 
 struct client_query {
   /// The address, identity, client id, library, error code or a topic contains the text, in any
@@ -136,6 +143,7 @@ struct client_error {
   std::string operation{}; ///< After a denial, a word of wire::acl_operation names what is missing.
   std::string message{};
   occurrences times{};
+  std::string acl{}; ///< The DENY that has decided, in the words of `lnc acl add`.
 
   [[nodiscard]] bool repeats(const client_error& other) const noexcept {
     return code == other.code && name == other.name;
@@ -148,6 +156,8 @@ struct client_error {
     io("operation", self.operation);
     io("message", self.message);
     occurrences::layout(self.times, io);
+    if constexpr (!lays_out_bytes<decltype(io)>)
+      io("acl", self.acl, {.sparse = true});
   }
   friend bool operator==(const client_error&, const client_error&) = default;
 };
@@ -164,6 +174,7 @@ struct client_info {
   client_flow reads{};
   occurrences throttled{};
   client_error last_error{};
+  std::vector<std::string> groups{}; ///< Identities; those that ACLs or rules name come first.
   static void layout(auto& self, auto& io) {
     client_key::layout(self.key, io);
     io("nodes", self.nodes);
@@ -176,6 +187,8 @@ struct client_info {
     io("reads", self.reads);
     io("throttled", self.throttled, {.sparse = true});
     io("last_error", self.last_error, {.sparse = true});
+    if constexpr (!lays_out_bytes<decltype(io)>)
+      io("groups", self.groups, {.sparse = true});
   }
   friend bool operator==(const client_info&, const client_info&) = default;
 };
@@ -205,16 +218,31 @@ struct client_refusal {
   friend bool operator==(const client_refusal&, const client_refusal&) = default;
 };
 
+/// Carries client_info::groups and client_error::acl of one client of a report.
+struct client_rights {
+  std::uint32_t client = 0; ///< Index in client_report::clients.
+  std::vector<std::string> groups{};
+  std::string acl{};
+  static void layout(auto& self, auto& io) {
+    io(self.client);
+    io(self.groups, {.bytes_max = 4 * KiB, .count_max = client_groups_max, .width = 1});
+    io(self.acl);
+  }
+  friend bool operator==(const client_rights&, const client_rights&) = default;
+};
+
 struct client_report {
   std::uint64_t now_ms = 0;
   bool own_only = false;  ///< The caller may see only the clients with its own identity.
   bool truncated = false; ///< More clients match than a report holds.
   std::vector<client_info> clients{};
   std::vector<client_refusal> refusals{};
+  std::vector<client_rights> rights{};
   static void layout(auto& self, auto& io) {
     io.all(self.now_ms, self.own_only, self.truncated);
     io(self.clients);
     io(self.refusals);
+    io.tail(self.rights);
   }
   friend bool operator==(const client_report&, const client_report&) = default;
 };

@@ -33,6 +33,16 @@ inline constexpr std::string_view scram_login_mark = "\xffSCRAM ";
   return identity.starts_with(group_identity_prefix);
 }
 
+/// Returns the identity of a client whose token does not tell its groups, such as `group:sso:*`.
+/// It matches each DENY for a group of that issuer, and no ALLOW. No real group has this identity,
+/// because a star in a name is escaped.
+[[nodiscard]] inline std::string unknown_groups_identity(std::string_view issuer_prefix) {
+  return group_identity(issuer_prefix) + '*';
+}
+[[nodiscard]] constexpr bool is_unknown_groups(std::string_view identity) noexcept {
+  return is_group_identity(identity) && identity.ends_with('*');
+}
+
 /// Returns the name of a user or group. The result is empty if no readable name has this identity.
 [[nodiscard]] std::string name_in(std::string_view identity);
 /// Returns the principal by which an ACL names the identity, such as `User:shop`.

@@ -5,6 +5,18 @@
 
 namespace lance::actors {
 
+namespace {
+
+bool may_hide_denied_group(const unclear_groups& token, const access_book& book) {
+  if (!token.is_configured && !book.missing_groups.denies_for(token.issuer_prefix))
+    return false;
+  return token.parts.empty() || std::ranges::any_of(token.parts, [&](const auto& part) {
+           return book.acls.denied_groups().contains(wire::group_identity(part));
+         });
+}
+
+} // namespace
+
 bool has_too_many_groups(const caller& who) noexcept {
   return std::cmp_greater(std::ranges::count_if(who.identities, wire::is_group_identity),
                           caller_groups_max);
@@ -20,6 +32,8 @@ caller access_book::with_login(caller who, std::optional<client_login> login) co
       if (auto group = wire::group_identity(each);
           kafka_principals && (acls.names(group) || (rules && rules->names(group))))
         groups.insert(std::move(group));
+    if (login->unclear && may_hide_denied_group(*login->unclear, *this))
+      groups.insert(wire::unknown_groups_identity(login->unclear->issuer_prefix));
     who.identities.insert(who.identities.end(), groups.begin(), groups.end());
     who.identities.push_back(wire::user_identity(login->user));
   }
@@ -57,16 +71,21 @@ access_book joined(access_book files, const cluster::security& kept) {
   else
     for (const auto& row : kept.tokens().rows())
       (void)files.tokens.add(row);
-  if (kept.closed()) {
+  if (!files.allows_everything() && (kept.closed() || files.follows_kafka())) {
     if (!files.rules)
       files.rules.emplace();
     std::string why;
     for (const auto& rule : kept.rules().rules())
       (void)files.rules->add(rule, why); // beyond the bound: nothing is allowed by it
   }
-  files.acls = kept.acls();
-  files.anonymous = files.enabled && files.rules &&
-                    (files.rules->know_anonymous() || files.acls.allows_anonymous());
+  if (!files.allows_everything())
+    files.acls = kept.acls();
+  if (files.allow_if_no_acl)
+    files.covered = files.acls.covered_resources();
+  files.missing_groups = kept.missing_groups().value_or(files.missing_groups);
+  files.anonymous =
+      files.follows_kafka() || (files.enabled && files.rules &&
+                                (files.rules->know_anonymous() || files.acls.allows_anonymous()));
   files.kafka_principals =
       files.age >= cluster_age::upgraded &&
       files.wants_kafka_principals.value_or(files.age == cluster_age::new_cluster);
@@ -80,14 +99,18 @@ access_book joined(access_book files, const cluster::security& kept) {
 void access_source::replace(access_book files) {
   const std::scoped_lock lock{guard_};
   files.age = files_.age;
+  files.missing_groups = files_.missing_groups;
   files_ = std::move(files);
   publish();
 }
 
-void access_source::set_age(cluster_age age) {
+void access_source::set_age(cluster_age age, bool missing_groups_deny) {
   const std::scoped_lock lock{guard_};
-  if (std::exchange(files_.age, age) != age)
-    publish();
+  if (files_.age == age && files_.missing_groups.denies == missing_groups_deny)
+    return;
+  files_.age = age;
+  files_.missing_groups.denies = missing_groups_deny;
+  publish();
 }
 
 void access_source::note_unused_subject(const std::string& subject) const {

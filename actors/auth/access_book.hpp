@@ -12,6 +12,7 @@
 #include <string_view>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "actors/auth/login_throttle.hpp"
 #include "actors/auth/principal_rules.hpp"
@@ -19,6 +20,7 @@
 #include "cluster/security/access.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/security.hpp"
+#include "config/config.hpp"
 
 namespace lance::actors {
 
@@ -60,6 +62,14 @@ struct access_book {
   /// Subjects of certificates are users, and groups count. joined() derives this flag.
   bool kafka_principals = false;
   principal_rules subject_rules;
+  config::authorizer_kind decides_as = config::authorizer_kind::lance;
+  std::set<std::string> super_users; ///< Identities.
+  bool allow_if_no_acl = false;
+  cluster::acl_table covered; ///< With allow_if_no_acl: acls.covered_resources().
+  bool listeners_define_users = false;
+  std::vector<std::string> issuer_prefixes;
+  /// The default for issuers without the setting: a source's choice, or that of the cluster's age.
+  wire::missing_groups_policy missing_groups;
   struct token_term {
     std::uint64_t expires_s = 0; ///< 0: never
     /// A token that is created again under its name is another one. These two members tell.
@@ -68,6 +78,14 @@ struct access_book {
     std::uint64_t first_edition = 0; ///< Every edition since this one has had the token.
   };
   std::unordered_map<std::string, token_term> token_terms; ///< by identity
+
+  /// Tells whether auth.authorizer is `kafka` or `none`, which both admit clients without a login.
+  [[nodiscard]] bool follows_kafka() const noexcept {
+    return decides_as != config::authorizer_kind::lance;
+  }
+  [[nodiscard]] bool allows_everything() const noexcept {
+    return decides_as == config::authorizer_kind::none;
+  }
 
   /// Tells whether an identity that was shown under the edition `shown_in` still counts: its token
   /// is the same one, and has not expired. Certificates are judged when they are shown.
@@ -81,7 +99,8 @@ struct access_book {
   }
 
   /// Returns the caller with the user and the groups of `login` in place of its previous ones. The
-  /// caller gets only the groups that an ACL or a rule of this edition names.
+  /// caller gets only the groups that an ACL or a rule of this edition names, and
+  /// wire::unknown_groups_identity() if its token may hide a group.
   [[nodiscard]] caller with_login(caller who, std::optional<client_login> login) const;
   /// Returns the login of a certificate's subject, or a sentence that says why it has none.
   [[nodiscard]] tl::expected<client_login, std::string>
@@ -113,7 +132,7 @@ class access_source {
   /// What the cluster keeps from now on; none: it is to be awaited.
   void keep(std::optional<cluster::security> kept);
   /// Publishes a new edition if the age has changed.
-  void set_age(cluster_age age);
+  void set_age(cluster_age age, bool missing_groups_deny = false);
   /// The book as it would be if the cluster kept this.
   [[nodiscard]] access_book with(const cluster::security& kept) const;
   [[nodiscard]] login_throttle& logins() const noexcept { return logins_; }

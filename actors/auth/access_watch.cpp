@@ -1,7 +1,11 @@
 #include "actors/auth/access_watch.hpp"
 
+#include <algorithm>
+#include <sstream>
+
 #include "actors/auth/trusted_issuers.hpp"
 #include "runtime/log.hpp"
+#include "runtime/saved_text.hpp"
 #include "runtime/shell_word.hpp"
 #include "runtime/types.hpp"
 #include "storage/disk/small_files.hpp"
@@ -24,6 +28,11 @@ result<> refuse(std::string& why, std::string sentence) {
 
 // Settings that look like protection and are none.
 result<> judge(const config::auth_section& auth, std::string& why) {
+  if (auth.authorizer != config::authorizer_kind::lance && auth.write_only)
+    return refuse(why, "auth.write_only needs auth.authorizer = \"lance\": remove one of the two");
+  if (auth.authorizer == config::authorizer_kind::none && !auth.acl.empty())
+    return refuse(why, "auth.acl has no effect with auth.authorizer = \"none\", which allows "
+                       "everything: remove one of the two");
   if (auth.enabled)
     return {};
   for (const auto& [key, set] :
@@ -35,6 +44,21 @@ result<> judge(const config::auth_section& auth, std::string& why) {
           why, std::string{key} +
                    " is set, but auth.enabled is not: set auth.enabled = true, or remove " + key);
   return {};
+}
+
+// As in Kafka, only the name of a user can match: neither a group nor `User:*` does.
+std::set<std::string> super_user_identities(const std::string& setting) {
+  std::set<std::string> identities;
+  std::istringstream principals{setting};
+  for (std::string each; std::getline(principals, each, ';');) {
+    const auto principal = runtime::trimmed(each);
+    if (principal.starts_with("User:") && principal != "User:*")
+      identities.insert(*cluster::identity_of(principal));
+    else if (!principal.empty())
+      runtime::log(log_level::warning, "super_user_ignored",
+                   {{"principal", principal}, {"reason", "auth.super_users takes only User:NAME"}});
+  }
+  return identities;
 }
 
 } // namespace
@@ -57,10 +81,13 @@ access_watch::make(storage::disk& door, const config::config& values, std::strin
   }
   made->subject_rules_ = *std::move(subject_rules);
   if (values.auth.principals != config::principal_meaning::automatic ||
-      !values.tls.principal_rules.empty())
+      !values.tls.principal_rules.empty() ||
+      values.auth.authorizer != config::authorizer_kind::lance)
     made->wants_kafka_principals_ = values.auth.principals != config::principal_meaning::legacy;
   if (!values.auth.issuers.empty())
     made->issuers_ = std::make_shared<trusted_issuers>(values.auth.issuers);
+  made->listeners_define_users_ =
+      std::ranges::any_of(values.listeners, [](const auto& each) { return !each.users.empty(); });
   made->seen_ = made->read_stamps();
   auto first = made->read(why);
   if (!first)
@@ -81,8 +108,8 @@ result<> access_watch::lets_somebody_in(const cluster::security& kept, std::stri
 }
 
 result<> access_watch::lets_somebody_in(const access_book& book, std::string& why) const {
-  if (!auth_.enabled || certificates_ || book.anonymous || !book.tokens.rows().empty() ||
-      (book.issuers != nullptr && book.rules))
+  if (!auth_.enabled || certificates_ || book.anonymous || listeners_define_users_ ||
+      !book.tokens.rows().empty() || (book.issuers != nullptr && book.rules))
     return {};
   return refuse(why, "auth.enabled = true, but there is no token, so no client can authenticate: "
                      "create one with lnc token create NAME --file " +
@@ -101,6 +128,12 @@ result<access_book> access_watch::read(std::string& why) {
   book.issuers = issuers_;
   book.wants_kafka_principals = wants_kafka_principals_;
   book.subject_rules = subject_rules_;
+  book.decides_as = auth_.authorizer;
+  book.super_users = super_user_identities(auth_.super_users);
+  book.allow_if_no_acl = auth_.allow_if_no_acl;
+  book.listeners_define_users = listeners_define_users_;
+  for (const auto& each : auth_.issuers)
+    book.issuer_prefixes.push_back(each.prefix);
   const auto text_of = [&](const char* key, const std::string& path) -> result<std::string> {
     auto text = storage::read_small_file(door_, path, file_bytes_max);
     if (!text) {

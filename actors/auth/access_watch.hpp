@@ -53,6 +53,7 @@ class access_watch {
   std::shared_ptr<trusted_issuers> issuers_;
   access_source source_;
   stamps seen_;
+  bool listeners_define_users_ = false;
   bool told_empty_ = false;
 };
 

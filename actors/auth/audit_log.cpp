@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "cluster/security/acl_words.hpp"
 #include "runtime/log.hpp"
 #include "runtime/types.hpp"
+#include "wire/identity.hpp"
 
 namespace lance::actors {
 
@@ -16,6 +18,11 @@ void write_audit_line(runtime::log_level level, const audit_event& event,
                       std::uint64_t suppressed) {
   const auto cut = [](std::string_view text) { return text.substr(0, audited_text_bytes_max); };
   const auto* right = event.right;
+  std::string groups;
+  for (const auto& each : event.identities)
+    if (wire::is_group_identity(each))
+      groups += (groups.empty() ? "" : " ") + each;
+  const auto acl = event.acl != nullptr ? cluster::acl_arguments(*event.acl) : std::string{};
   runtime::log(level, "audit",
                {{"identity", cut(event.identity)},
                 {"command", event.command},
@@ -25,7 +32,9 @@ void write_audit_line(runtime::log_level level, const audit_event& event,
                 {"operation", right != nullptr ? to_text(right->operation) : std::string_view{}},
                 {"client", cut(event.client_id)},
                 {"address", event.address},
-                {"suppressed", suppressed}});
+                {"suppressed", suppressed},
+                {"acl", cut(acl)},
+                {"groups", cut(groups)}});
 }
 
 bool take_line(audit_budget& budget, std::uint32_t lines_max, std::uint64_t now_ns) noexcept {

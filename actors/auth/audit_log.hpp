@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "cluster/security/rights.hpp"
@@ -20,6 +22,8 @@ struct audit_event {
   const cluster::needed_right* right = nullptr; ///< A login needs none.
   std::string_view name{};                      ///< This is the name of the topic or group.
   std::string_view outcome{};
+  std::span<const std::string> identities{}; ///< The line shows the groups among them.
+  const wire::acl* acl = nullptr;            ///< The ACL that has decided.
 };
 
 /// Counts the lines of the current second.

@@ -1,5 +1,6 @@
 #include "actors/auth/authorizer.hpp"
 
+#include <algorithm>
 #include <array>
 #include <span>
 
@@ -33,6 +34,12 @@ bool comes_from_issuer(const caller& who) noexcept {
   return mark != std::string_view::npos && name[mark] == ':';
 }
 
+bool passes_every_acl(const access_book& book, const caller& who) noexcept {
+  return book.allows_everything() || std::ranges::any_of(identities_of(who), [&](const auto& each) {
+           return book.super_users.contains(each);
+         });
+}
+
 /// These are the operations that Kafka reports for topics, groups and the cluster.
 constexpr std::array reported_rights{
     rights::read_topic,
@@ -60,7 +67,9 @@ constexpr std::array reported_rights{
 } // namespace
 
 authorizer::authorizer(const access_book& book, const caller& who) noexcept
-    : book_(book), who_(who), client_{identities_of(who), who.address} {}
+    : book_(book), who_(who), client_{identities_of(who), who.address, book.follows_kafka(),
+                                      book.issuer_prefixes},
+      unlimited_(!book.enabled || who.node || (is_admitted() && passes_every_acl(book, who))) {}
 
 bool authorizer::rules_grant(by_rule rule, std::string_view name) const noexcept {
   const auto& rules = *book_.rules;
@@ -71,7 +80,8 @@ bool authorizer::rules_grant(by_rule rule, std::string_view name) const noexcept
   case by_rule::never:
     break;
   case by_rule::any_name:
-    return (book_.acls.empty() && !comes_from_issuer(who_)) || rules.apply_to(client_.identities);
+    return (book_.acls.empty() && !book_.follows_kafka() && !comes_from_issuer(who_)) ||
+           rules.apply_to(client_.identities);
   case by_rule::describe:
     return rules.allow_any(client_.identities, name);
   case by_rule::produce:
@@ -90,7 +100,7 @@ bool authorizer::rules_grant(by_rule rule, std::string_view name) const noexcept
 
 permission authorizer::decide(const needed_right& right, std::string_view acl_name,
                               std::string_view rule_name) const noexcept {
-  if (!book_.enabled || who_.node)
+  if (unlimited_)
     return permission::allowed;
   if (!book_.complete) // A DENY may be among what is not known yet.
     return permission::not_yet;
@@ -103,8 +113,10 @@ permission authorizer::decide(const needed_right& right, std::string_view acl_na
     return permission::not_authenticated;
   if (!book_.rules)
     return comes_from_issuer(who_) ? refusal() : permission::allowed;
-  return verdict == acl_verdict::allowed || rules_grant(right.rule, rule_name) ? permission::allowed
-                                                                               : refusal();
+  return verdict == acl_verdict::allowed || rules_grant(right.rule, rule_name) ||
+                 is_open(right, acl_name)
+             ? permission::allowed
+             : refusal();
 }
 
 permission authorizer::check(const needed_right& right, std::string_view name) const noexcept {
@@ -114,8 +126,20 @@ permission authorizer::check(const needed_right& right, std::string_view name) c
 }
 
 bool authorizer::is_denied(const needed_right& right, std::string_view name) const noexcept {
-  return book_.enabled && !who_.node &&
+  return !unlimited_ &&
          book_.acls.judge(client_, right.operation, right.resource, name) == acl_verdict::denied;
+}
+
+const wire::acl* authorizer::deciding_acl(const needed_right& right,
+                                          std::string_view name) const noexcept {
+  if (right.resource == wire::acl_resource::cluster)
+    name = wire::acl_cluster_name;
+  return unlimited_ ? nullptr : book_.acls.deciding(client_, right.operation, right.resource, name);
+}
+
+bool authorizer::is_open(const needed_right& right, std::string_view name) const noexcept {
+  return book_.allow_if_no_acl &&
+         book_.covered.deciding({}, right.operation, right.resource, name) == nullptr;
 }
 
 permission authorizer::check_in_group(const needed_right& on_topic, std::string_view topic,
@@ -128,8 +152,12 @@ permission authorizer::check_in_group(const needed_right& on_topic, std::string_
 }
 
 bool authorizer::has_on_all(const needed_right& right) const noexcept {
-  if (!book_.enabled || who_.node)
+  if (unlimited_)
     return true;
+  // The default does not reach the resources that have an ACL for another principal.
+  if (is_open(right, {}) && book_.covered.denies_some({}, right.operation, right.resource) &&
+      !rules_grant(right.rule, name_for_all))
+    return false;
   // No ACL has an empty name, so only those for the wildcard match it.
   return decide(right, {}, name_for_all) == permission::allowed &&
          !book_.acls.denies_some(client_, right.operation, right.resource);
@@ -140,7 +168,7 @@ bool authorizer::may_be_producer() const noexcept {
     return true;
   const auto& write = rights::write_topic;
   return is_admitted() && book_.rules &&
-         (book_.rules->apply_to(client_.identities) ||
+         (book_.rules->apply_to(client_.identities) || is_open(write, {}) ||
           book_.acls.allows_some(client_, write.operation, write.resource));
 }
 

@@ -1,5 +1,7 @@
 // Decides whether a client has a right. Kafka's requests, LWP's commands, HTTP and tees all ask
 // here. A DENY among the ACLs comes first; otherwise an ACL or a rule has to allow.
+// With auth.authorizer = "kafka", super users come before the DENY, and a resource without an ACL
+// may be open to all clients.
 //
 // An authorizer refers to a book and a caller, and is made for the questions of one moment: it must
 // not be kept while a coroutine waits. It allocates nothing, and any thread may use one.
@@ -36,6 +38,15 @@ class authorizer {
   /// Tells whether an ACL denies a right on a topic or group, rather than nothing allowing it.
   [[nodiscard]] bool is_denied(const cluster::needed_right& right,
                                std::string_view name) const noexcept;
+  /// Returns the DENY that applies, or else an ALLOW, or null. It is valid as long as the book.
+  [[nodiscard]] const wire::acl* deciding_acl(const cluster::needed_right& right,
+                                              std::string_view name) const noexcept;
+  /// Tells whether auth.allow_if_no_acl opens the resource.
+  [[nodiscard]] bool is_open(const cluster::needed_right& right,
+                             std::string_view name) const noexcept;
+  /// Tells whether no ACL limits the caller: it is the node or a super user, or nothing is checked.
+  [[nodiscard]] bool is_unlimited() const noexcept { return unlimited_; }
+  [[nodiscard]] const access_book& book() const noexcept { return book_; }
   /// Checks a right on a topic within a request about a group. Rules do not ask about the topic
   /// there: the rule that grants `on_group` is enough.
   [[nodiscard]] permission check_in_group(const cluster::needed_right& on_topic,
@@ -52,7 +63,7 @@ class authorizer {
 
   /// Tells whether this node has a DENY of Write on the topic for every client, or checks no ACLs.
   [[nodiscard]] bool knows_fence(std::string_view topic) const noexcept {
-    return !book_.enabled ||
+    return !book_.enabled || book_.allows_everything() ||
            book_.acls.judge({}, wire::acl_operation::write, wire::acl_resource::topic, topic) ==
                cluster::acl_verdict::denied;
   }
@@ -60,10 +71,13 @@ class authorizer {
   /// Tells whether the tokens, rules and ACLs of the cluster are known.
   [[nodiscard]] bool can_decide() const noexcept { return !book_.enabled || book_.complete; }
   /// Tells whether the client is authenticated, or a rule or an ACL admits anonymous clients.
-  [[nodiscard]] bool is_admitted() const noexcept { return who_.known() || book_.anonymous; }
+  [[nodiscard]] bool is_admitted() const noexcept {
+    return who_.known() || (book_.follows_kafka() ? !who_.by_http : book_.anonymous);
+  }
   /// Returns the answer to a client that lacks a right: a token may help one that has shown none.
   [[nodiscard]] permission refusal() const noexcept {
-    return who_.known() ? permission::not_authorized : permission::not_authenticated;
+    return who_.known() || (book_.follows_kafka() && is_admitted()) ? permission::not_authorized
+                                                                    : permission::not_authenticated;
   }
 
  private:
@@ -74,6 +88,7 @@ class authorizer {
   const access_book& book_;
   const caller& who_;
   cluster::acl_client client_;
+  bool unlimited_;
 };
 
 } // namespace lance::actors

@@ -114,7 +114,8 @@ class command_check {
     if (!topic)
       return;
     // An unknown topic gets the answer of a forbidden one, unless no topic is forbidden.
-    if (topic->empty() && book_.rules && (right.changes || !book_.write_only))
+    if (topic->empty() && book_.rules && !client_.is_unlimited() &&
+        (right.changes || !book_.write_only))
       return note(client_.refusal(), right, {});
     if ((right == rights::create_topic && client_.has(rights::create_any_topic)) ||
         (code == command::delete_topic && client_.has(rights::delete_any_topic)))
@@ -290,9 +291,9 @@ namespace {
 // What can be answered before the cluster's rules are known. Clients begin with Hello, and take a
 // refusal for that of an old server; the others are free for every authenticated client, and name
 // no topic.
-bool needs_no_rules(command code, const caller& who) noexcept {
-  return code == command::hello || (who.known() && (code == command::register_producer ||
-                                                    code == command::get_cluster_status));
+bool needs_no_rules(command code, bool is_known) noexcept {
+  return code == command::hello ||
+         (is_known && (code == command::register_producer || code == command::get_cluster_status));
 }
 
 } // namespace
@@ -313,7 +314,7 @@ permission judge_request(const access_book& book, const caller& who, command cod
   checked = {};
   if (who.node)
     return permission::allowed;
-  const bool admitted = !book.enabled || who.known() || book.anonymous;
+  const bool admitted = !book.enabled || authorizer{book, who}.is_admitted();
   const auto* what = find_operation(code);
   if (what == nullptr)
     return admitted ? permission::no_operation : permission::not_authenticated;
@@ -324,7 +325,8 @@ permission judge_request(const access_book& book, const caller& who, command cod
   if (!book.enabled || asked.free || (book.write_only && !asked.right))
     return permission::allowed;
   if (!book.complete)
-    return needs_no_rules(code, who) ? permission::allowed : permission::not_yet;
+    return needs_no_rules(code, who.known() || book.follows_kafka()) ? permission::allowed
+                                                                     : permission::not_yet;
   if (!admitted && (!book.write_only || asked.right->changes))
     return permission::not_authenticated;
   return asked.right ? command_check{book, who, names, checked}.run(code, payload, *asked.right)
@@ -351,6 +353,8 @@ bool goes_by_caller(const access_book& book, command code) noexcept {
 
 bool loses_administration(const access_book& before, const access_book& after, const caller& who,
                           std::uint64_t now_s) {
+  if (before.follows_kafka()) // Kafka accepts such a change, and auth.super_users can undo it.
+    return false;
   const auto administers = [](const access_book& book, const caller& asks) {
     return authorizer{book, asks}.has(rights::alter_cluster);
   };

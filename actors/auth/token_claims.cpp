@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "actors/auth/jwt.hpp"
+#include "runtime/saved_text.hpp"
 
 namespace lance::actors {
 
@@ -63,6 +64,16 @@ std::string shown_values(const std::vector<std::string>& values) {
   for (std::size_t i = 0; i < std::min(values.size(), shown_max); ++i)
     text += (i == 0 ? "" : ", ") + quoted_claim(values[i]);
   return values.empty() ? "missing" : values.size() > shown_max ? text + " and more" : text;
+}
+
+std::vector<std::string> parts_of_claim(std::string_view text, std::string_view separators) {
+  std::vector<std::string> parts;
+  while (!text.empty()) {
+    const auto part = text.substr(0, text.find_first_of(separators));
+    parts.emplace_back(runtime::trimmed(part));
+    text.remove_prefix(std::min(text.size(), part.size() + 1));
+  }
+  return parts;
 }
 
 std::string whole_seconds(double ms) {
@@ -171,8 +182,12 @@ class claims_check {
     if (!names)
       return "the token's claim " + quoted_claim(claim) +
              " (auth.issuer.groups_claim) is no list of names";
+    const auto* given = find_claim(claims_, claim);
+    if (given == nullptr || given->is_null())
+      note_missing_groups();
+    const bool is_one_text = given != nullptr && given->is_string() && names->size() == 1;
     auto& groups = verdict_.login.groups;
-    for (const auto& name : *names) {
+    for (const auto& name : is_one_text ? groups_in_text(names->front()) : *names) {
       if (name.size() > outside_name_bytes_max)
         return "the name of the token's group " + quoted_claim(name) + " is longer than 320 bytes";
       if (issuer_.prefix.empty() && has_foreign_prefix(name))
@@ -184,6 +199,30 @@ class claims_check {
     std::ranges::sort(groups);
     groups.erase(std::unique(groups.begin(), groups.end()), groups.end());
     return {};
+  }
+
+  void note_missing_groups() {
+    const auto user = std::string_view{verdict_.login.user}.substr(issuer_.prefix.size());
+    if (issuer_.missing_groups != "empty" &&
+        std::ranges::none_of(issuer_.users_without_groups,
+                             [&](const auto& each) { return matches_pattern(each, user); }))
+      verdict_.login.unclear = {issuer_.prefix, !issuer_.missing_groups.empty()};
+  }
+
+  // Without a separator, `a,b` may be one name or two. Its parts then grant nothing, but a DENY for
+  // one of them is not passed over.
+  std::vector<std::string> groups_in_text(const std::string& text) {
+    if (!issuer_.groups_separator.empty())
+      return parts_of_claim(text, issuer_.groups_separator);
+    if (text.find_first_of(",; ") != std::string::npos) {
+      unclear_groups unclear{issuer_.prefix, !issuer_.missing_groups.empty()};
+      for (const auto* separators : {",;[]\"", ",;[]\" "})
+        for (const auto& part : parts_of_claim(text, separators))
+          unclear.parts.push_back(issuer_.prefix + part);
+      std::erase(unclear.parts, issuer_.prefix + text);
+      verdict_.login.unclear = std::move(unclear);
+    }
+    return {text};
   }
 
   [[nodiscard]] bool has_foreign_prefix(std::string_view name) const {

@@ -21,6 +21,8 @@ bearer_verdict bearer_refusal(std::string reason) {
 std::string why_not_admitted(const client_login& login, const access_book& book) {
   if (book.age == cluster_age::upgrading)
     return "the cluster's upgrade is not finished: run lnc cluster upgrade --finish";
+  if (book.allows_everything())
+    return {};
   if (!book.rules)
     return "the cluster has no ACL or rule, and an issuer's user has no right without one: "
            "allow the administrator first, and then this user (lnc acl allow)";

@@ -63,6 +63,7 @@ void client_activity::note_error(const error_event& event) {
   last.name = name;
   last.operation = event.operation;
   last.message = client_text(event.message);
+  last.acl = client_text(event.acl);
   error->log = event.log;
 }
 

@@ -63,6 +63,7 @@ struct error_event {
   std::string_view operation{};
   std::string_view message{};
   std::optional<log_id> log{}; ///< The log names the topic where the name is not at hand.
+  std::string_view acl{};
 };
 
 struct client_activity {

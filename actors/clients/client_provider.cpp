@@ -35,7 +35,7 @@ void hide_names(wire::client_info& client, const visible_names& visible) {
     if (std::erase_if(flow->topics, [&](const auto& each) { return !visible.has(each.name); }) > 0)
       flow->more_topics = true;
   if (auto& error = client.last_error; error.times.count > 0 && !is_visible(error, visible))
-    error.name = error.message = "";
+    error.name = error.message = error.acl = "";
 }
 
 bool matches_query(const wire::client_info& client, const wire::client_query& query) {
@@ -78,13 +78,19 @@ result<std::string> report_clients(const client_table& table, const report_call&
       return;
     wire::select_topics(client.writes, *query);
     wire::select_topics(client.reads, *query);
-    bytes += wire::size_in_bytes(client);
+    wire::client_rights rights{static_cast<std::uint32_t>(report.clients.size()),
+                               std::move(client.groups),
+                               report.own_only ? std::string{} : client.last_error.acl};
+    bytes += wire::size_in_bytes(client) + wire::size_in_bytes(rights);
     report.truncated = bytes > reported_clients_bytes_max;
-    if (!report.truncated)
-      report.clients.push_back(std::move(client));
+    if (report.truncated)
+      return;
+    report.clients.push_back(std::move(client));
+    if (!rights.groups.empty() || !rights.acl.empty())
+      report.rights.push_back(std::move(rights));
   };
   if (!query->refusals_only)
-    table.for_each_client(take, since_ms);
+    table.for_each_client(take, since_ms, &call.rights.book());
   if (!report.own_only)
     for (auto& each : table.refusals())
       if (each.times.last_ms >= since_ms &&

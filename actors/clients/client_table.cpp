@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/auth/gate.hpp"
+#include "actors/auth/issuer_groups.hpp"
 
 namespace lance::actors {
 
@@ -60,6 +61,7 @@ void client_table::connect(client_activity& connection, wire::client_key key) {
   const std::scoped_lock lock{guard_};
   const auto [found, is_new] = clients_.try_emplace(std::move(key));
   auto& entry = found->second;
+  entry.who = connection.entry_caller;
   if (&entry == connection.entry)
     return;
   entry.last_ms = now_ms();
@@ -119,8 +121,10 @@ void client_table::update(client_activity& connection, const topic_names& names)
   add(entry.reads, connection.reads, names, at);
   if (connection.throttled > 0)
     count_occurrences(entry.throttled, connection.throttled, at.wall_ms);
-  if (connection.error != nullptr)
+  if (connection.error != nullptr) {
     replace_last_error(entry.last_error, *connection.error, names, at.wall_ms);
+    entry.who = connection.entry_caller;
+  }
   connection.clear();
 }
 
@@ -202,9 +206,11 @@ void client_table::scan(const std::function<std::size_t(const client_entry&)>& c
 }
 
 void client_table::for_each_client(const std::function<void(wire::client_info)>& take,
-                                   std::uint64_t troubled_since_ms) const {
+                                   std::uint64_t troubled_since_ms,
+                                   const access_book* for_groups) const {
   const auto at = now();
   std::vector<wire::client_info> copies;
+  std::vector<std::shared_ptr<const caller>> callers;
   const auto copy = [&](const client_entry& each) -> std::size_t {
     if ((each.connections == 0 && each.last_ms + disconnected_ms < at.wall_ms) ||
         std::max(each.throttled.last_ms, each.last_error.times.last_ms) < troubled_since_ms)
@@ -219,11 +225,16 @@ void client_table::for_each_client(const std::function<void(wire::client_info)>&
                       .reads = flow_of(each.reads, at.steady_s),
                       .throttled = each.throttled,
                       .last_error = each.last_error});
+    callers.push_back(each.who);
     return each.writes.topics.size() + each.reads.topics.size();
   };
   scan(copy, [&] {
-    for (auto& each : copies)
-      take(std::move(each));
+    for (std::size_t i = 0; i < copies.size(); ++i) {
+      if (const auto& who = callers[i]; for_groups != nullptr && who != nullptr && who->login)
+        copies[i].groups = shown_groups(*for_groups, *who->login);
+      take(std::move(copies[i]));
+    }
+    callers.clear();
     copies.clear();
   });
 }

@@ -19,6 +19,8 @@
 
 namespace lance::actors {
 
+struct access_book;
+
 /// Only the table reads and changes an entry. A connection keeps its address.
 struct client_entry {
   struct meters {
@@ -43,6 +45,7 @@ struct client_entry {
   flow reads;
   wire::occurrences throttled;
   wire::client_error last_error;
+  std::shared_ptr<const caller> who;                  ///< The caller of the latest login or error.
   std::list<client_entry*>::iterator disconnected_at; ///< The place is valid without connections.
 };
 
@@ -74,7 +77,8 @@ class client_table {
   /// Calls `take` for each client in the order of their keys, without holding the lock. With
   /// `troubled_since_ms` a client needs an error or throttling since then.
   void for_each_client(const std::function<void(wire::client_info)>& take,
-                       std::uint64_t troubled_since_ms = 0) const;
+                       std::uint64_t troubled_since_ms = 0,
+                       const access_book* for_groups = nullptr) const;
   /// The list also has the clients that have disconnected less than `within_ms` ago.
   [[nodiscard]] std::vector<wire::client_key> connected_keys(std::uint64_t within_ms = 0) const;
   /// Tells whether a client of Kafka's protocol has used the advertised address since the start.

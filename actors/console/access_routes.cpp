@@ -3,11 +3,14 @@
 // clients, which include its own files. So unlike other handlers they ask the authorizer.
 #include <algorithm>
 #include <array>
+#include <functional>
 
-#include "actors/console/access_explanation.hpp"
+#include "actors/auth/access_explanation.hpp"
+#include "actors/auth/issuer_groups.hpp"
 #include "actors/console/list_order.hpp"
 #include "actors/console/parameters.hpp"
 #include "client/admin/admin.hpp"
+#include "client/admin/clients.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/ip_address.hpp"
 #include "runtime/shell_word.hpp"
@@ -67,6 +70,7 @@ bool may_create_some_topic(const request& asked) {
   using cluster::rights::create_topic;
   const auto& book = *asked.book;
   if (!book.enabled || !book.rules || asked.may(cluster::rights::create_any_topic) ||
+      authorizer{book, asked.who}.is_open(create_topic, {}) ||
       book.acls.allows_some({asked.who.identities, asked.who.address}, create_topic.operation,
                             create_topic.resource))
     return true;
@@ -214,7 +218,7 @@ response get_access_list(const request& asked) {
 
 // The list of clients joins the identities of one client with spaces, and no identity has one.
 std::optional<caller> caller_to_check(std::string_view text) {
-  constexpr std::size_t identities_max = 32;
+  constexpr std::size_t identities_max = 32 + caller_groups_max;
   caller who;
   while (!text.empty()) {
     auto word = text.substr(0, text.find(' '));
@@ -232,13 +236,30 @@ std::optional<caller> caller_to_check(std::string_view text) {
         is_identity
             ? std::string{word}
             : cluster::identity_of((is_principal ? "" : "User:") + std::string{word}).value_or("");
-    if (identity == "*" || !cluster::valid_identity(identity) ||
+    if (identity == "*" ||
+        !(cluster::valid_identity(identity) || wire::is_unknown_groups(identity)) ||
         who.identities.size() == identities_max)
       return std::nullopt;
     if (identity != cluster::anonymous_identity)
       who.identities.push_back(identity);
   }
+  std::ranges::stable_partition(who.identities, std::not_fn(wire::is_user_identity));
   return who;
+}
+
+/// Gives a user without named groups those of its latest client. Returns a sentence about that.
+json add_latest_groups(const request& asked, caller& who) {
+  if (!who.known() || !may_have_groups(*asked.book, who.identities.back()) ||
+      std::ranges::any_of(who.identities, wire::is_group_identity))
+    return nullptr;
+  client::admin servers{asked.node};
+  const auto latest =
+      client::latest_client_of(servers, who.identities.back(), who.address).value_or(std::nullopt);
+  if (!latest)
+    return "No recent client of this user is known, so its groups are not counted. Write them "
+           "after the user, as Group:NAME";
+  who.identities.insert(who.identities.end() - 1, latest->groups.begin(), latest->groups.end());
+  return "The groups are those of the user's latest client, at " + latest->key.address;
 }
 
 json login_problem_of(const access_book& book, const caller& who) {
@@ -250,7 +271,8 @@ json login_problem_of(const access_book& book, const caller& who) {
     if (book.enabled && !book.kafka_principals && (wire::is_group_identity(each) || has(each, "=")))
       return "subjects and groups count only with auth.principals = \"kafka\", after the upgrade";
   for (const auto& each : who.identities) // The cluster stores no subjects and no outside users.
-    if (book.enabled && !has(each, ":=") && !book.counts(each, now_s))
+    if (book.enabled && !book.listeners_define_users && !has(each, ":=") &&
+        !book.counts(each, now_s))
       return book.token_terms.contains(each)
                  ? each + " has expired, so its login fails"
                  : "this node knows no " + each + ", so its login fails";
@@ -287,7 +309,7 @@ json checked_action_json(const request& asked, const caller& who, const access_a
   if (found.cause == access_cause::denied_by_acl) {
     for (const auto& each : found.acls)
       row["commands"].push_back(acl_change_line(asked, "acl delete", each));
-  } else if (!found.allowed && book.rules) {
+  } else if (!found.allowed && book.rules && found.cause != access_cause::groups_unknown) {
     // Without rules no ACL is proposed, because the first one would lock out all other clients.
     row["commands"].push_back(acl_change_line(
         asked, "acl add",
@@ -328,11 +350,16 @@ response check_access(const request& asked) {
   if (const auto hidden = access_is_hidden(asked))
     return *hidden;
   who->address = address;
+  const auto groups_note = add_latest_groups(asked, *who);
+  auto groups = who->identities;
+  std::erase_if(groups, std::not_fn(wire::is_group_identity));
   auto actions = json::array();
   for (const auto& each : access_actions)
     if (each.right.resource == resource)
       actions.push_back(checked_action_json(asked, *who, each, name));
   return json_answer({{"identity", who->name()},
+                      {"groups", groups},
+                      {"groups_note", groups_note},
                       {"login_problem", login_problem_of(*asked.book, *who)},
                       {"actions", std::move(actions)}});
 }

@@ -3,6 +3,7 @@
 #include <set>
 #include <string>
 
+#include "actors/auth/issuer_groups.hpp"
 #include "cluster/security/acl_flaws.hpp"
 
 namespace lance::actors {
@@ -27,10 +28,37 @@ std::string some_principals(const std::set<std::string>& identities) {
   return text;
 }
 
+void add_group_warnings(const access_book& book, std::vector<wire::warning>& to) {
+  for (const auto* each : issuers_with_groups(book))
+    if (each->missing_groups.empty() && !book.missing_groups.denies_for(each->prefix))
+      to.push_back({.kind = "group_deny_skipped",
+                    .subject = each->url,
+                    .cause = "A token without the claim '" + each->groups_claim +
+                             "' passes each DENY for a group. This cluster, or the source of its "
+                             "ACLs, keeps that behaviour of version 0.5.0.",
+                    .remedy = "Set missing_groups = \"deny\" in the issuer's table on all nodes, "
+                              "or \"empty\" if the issuer omits only empty lists."});
+  std::set<std::string> unowned;
+  for (const auto& [group, count] : book.acls.denied_groups())
+    if (!has_issuer_with_groups(book, group))
+      unowned.insert(group);
+  if (!unowned.empty())
+    to.push_back(
+        {.kind = "group_deny_skipped",
+         .subject = "groups without an issuer",
+         .cause = "The DENY for " + some_principals(unowned) +
+                  " matches no client, because no issuer with groups_claim has such a prefix.",
+         .remedy = "Write the issuer's prefix before the group, as in Group:sso:NAME, and set the "
+                   "issuer's groups_claim."});
+}
+
 } // namespace
 
 void add_principal_warnings(const access_source& access, std::vector<wire::warning>& to) {
   const auto book = access.current();
+  if (book->issuers != nullptr && book->complete && book->age != cluster_age::unknown &&
+      !book->allows_everything())
+    add_group_warnings(*book, to);
   if (!book->enabled || !book->complete || book->kafka_principals ||
       book->age == cluster_age::unknown || !book->wants_kafka_principals.value_or(true))
     return;

@@ -1,6 +1,6 @@
 // Lists what Kafka's principals would change in a cluster that still has the old meaning: ACLs and
-// rules that would begin to count, and certificates that would become users. Any thread may call
-// the function.
+// rules that would begin to count, and certificates that would become users. Also lists why a
+// DENY for a group may miss its members. Any thread may call the function.
 #pragma once
 
 #include <vector>

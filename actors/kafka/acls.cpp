@@ -75,6 +75,10 @@ task<answered<std::vector<rule_binding>>> list_rule_bindings(request_context& no
   const auto access = co_await describe_access(node);
   if (!access)
     co_return tl::unexpected{access.error()};
+  // A mirror learns from SECURITY_DISABLED that no ACL can fence this cluster.
+  if (access->authorizer == "none")
+    co_return tl::unexpected{refused_command{
+        errc::unsupported, "the broker has no authorizer: auth.authorizer is \"none\""}};
   std::vector<cluster::access_rule> rules;
   for (const auto& each : access->rules)
     if (const auto rights = cluster::parse_rights(each.rights))

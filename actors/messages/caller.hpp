@@ -17,6 +17,16 @@ enum class login_origin : std::uint8_t {
   configured,  ///< A listener's JAAS file defines the user.
 };
 
+/// Describes a token that does not clearly tell its groups.
+struct unclear_groups {
+  std::string issuer_prefix{};
+  /// The issuer has the setting `missing_groups`. Otherwise the cluster's default decides.
+  bool is_configured = false;
+  /// The parts of one text that may be a list. Without parts, the claim is missing.
+  std::vector<std::string> parts{};
+  friend bool operator==(const unclear_groups&, const unclear_groups&) = default;
+};
+
 /// A login is replaced and dropped as a whole. Its names are plain ones, not identities.
 struct client_login {
   std::string user{};
@@ -24,6 +34,7 @@ struct client_login {
   /// The login ends at this time of the wall clock. With 0 it has no end of its own.
   std::uint64_t end_ms = 0;
   login_origin origin = login_origin::stored;
+  std::optional<unclear_groups> unclear{};
   friend bool operator==(const client_login&, const client_login&) = default;
 };
 
@@ -38,6 +49,8 @@ struct caller {
   std::string address{}; ///< The client's numeric address is empty where it is not known.
   /// Only the client's own node has the login. Other nodes get the identities.
   std::optional<client_login> login{};
+  /// The console acts for this caller. If its login ends, it is not Kafka's User:ANONYMOUS.
+  bool by_http = false;
 
   [[nodiscard]] bool known() const noexcept { return !identities.empty(); }
   /// Returns the identities without groups, for quotas and for the log.

@@ -4,10 +4,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/auth/access_explanation.hpp"
 #include "actors/auth/gate.hpp"
+#include "actors/auth/issuer_groups.hpp"
 #include "actors/metadata/metadata_actor.hpp"
 #include "runtime/released_formats.hpp"
 #include "wire/access_commands.hpp"
+#include "wire/json_layout.hpp"
 
 namespace lance::actors {
 
@@ -30,6 +33,9 @@ std::string why_refused(errc why) {
 
 // Nodes of the previous version cannot read it.
 std::string needs_upgrade(const cluster::security_entry& entry) {
+  if (std::holds_alternative<cluster::missing_groups_kept>(entry))
+    return "nodes of the previous version cannot read a source's choice for tokens without groups: "
+           "finish the upgrade first (lnc cluster upgrade --finish)";
   if (cluster::level_of(entry) == runtime::principals_level)
     return "nodes of the previous version cannot read rules for groups, or names of users beyond "
            "64 characters of A-Z a-z 0-9 - _ .: finish the upgrade first (lnc cluster upgrade "
@@ -124,6 +130,15 @@ std::vector<wire::rule_facts> file_rules_of(const access_book& book,
   return found;
 }
 
+void describe_authorizer(const access_book& book, wire::access_description& to) {
+  if (book.follows_kafka())
+    to.authorizer = book.allows_everything() ? "none" : "kafka";
+  for (const auto* each : issuers_with_groups(book))
+    to.group_prefixes.push_back(each->prefix);
+  if (!book.acls.denied_groups().empty())
+    to.missing_groups = missing_groups_in_force(book);
+}
+
 // Such a quota grants nothing: the node's own limits hold beside it.
 bool limits_client_id(const wire::access_change& asked) {
   const auto* quota = std::get_if<wire::quota_facts>(&asked);
@@ -144,6 +159,17 @@ void metadata_actor::tell_rights() {
 void metadata_actor::describe_access(const control_request& request) {
   wire::access_description all;
   const visible_names visible{options_.access, request.who.get()};
+  if (as_text(request.payload).find("\"check_identity\":") != std::string_view::npos) {
+    const auto book = options_.access != nullptr ? options_.access->current()
+                                                 : std::make_shared<const access_book>();
+    const auto decision =
+        wire::request_from_json<wire::access_check>(request.payload)
+            .and_then([&](const auto& asked) { return decide_access(*book, asked); });
+    return decision
+               ? reply_json(request.from, wire::to_json(*decision))
+               : refuse(request.from, errc::invalid_request,
+                        "the check has an unknown right, too long a name, or more than 64 groups");
+  }
   // The keys allow offline guesses, so only a caller that could replace each password gets them.
   if (const auto query = wire::decode_export_query(request.payload)) {
     if (options_.access == nullptr || !options_.access->current()->enabled)
@@ -154,6 +180,9 @@ void metadata_actor::describe_access(const control_request& request) {
         !visible.has_right(cluster::rights::alter_cluster))
       return refuse(request.from, errc::not_authorized,
                     "the export of users needs the right admin on '*'");
+    if (options_.access->current()->follows_kafka() &&
+        request.who->name() == cluster::anonymous_identity)
+      return refuse(request.from, errc::not_authorized, "the export of users needs a login");
     return reply_json(request.from,
                       wire::encode(export_page(contents_.rights.tokens(), query->after)));
   }
@@ -185,8 +214,11 @@ void metadata_actor::describe_access(const control_request& request) {
   }
   for (const auto& rule : contents_.rights.rules().rules())
     all.rules.push_back({rule.identity, cluster::text_of_rights(rule.rights), rule.topics});
-  if (options_.access != nullptr)
-    all.file_rules = file_rules_of(*options_.access->current(), contents_.rights.rules());
+  if (options_.access != nullptr) {
+    const auto book = options_.access->current();
+    all.file_rules = file_rules_of(*book, contents_.rights.rules());
+    describe_authorizer(*book, all);
+  }
   if (visible.has_right(cluster::rights::describe_quotas) ||
       visible.has_right(cluster::rights::alter_cluster_configs)) {
     for (const auto& [identity, quota] : contents_.rights.quotas())
@@ -260,13 +292,26 @@ void metadata_actor::change_access(const control_request& request) {
     return refuse(to, errc::unsupported,
                   "authentication is disabled: set auth.enabled = true first, and create the first "
                   "token in a file (lnc token create NAME --file FILE)");
+  if (options_.access->current()->allows_everything() &&
+      (std::holds_alternative<wire::added_acls>(*asked) ||
+       std::holds_alternative<wire::rule_facts>(*asked)))
+    return refuse(to, errc::unsupported,
+                  "ACLs and rules have no effect with auth.authorizer = \"none\": set it to "
+                  "\"kafka\" or \"lance\" first");
   in_turn(to, [this, to, who = request.who, asked = *asked] { change_access(to, *who, asked); });
 }
 
 void metadata_actor::change_access(const reply_address& to, const caller& who,
                                    const wire::access_change& asked) {
   std::string why;
-  const auto planned = plan_access(asked, why);
+  std::optional<cluster::security_entry> adopted;
+  if (const auto* policy = std::get_if<wire::missing_groups_policy>(&asked)) {
+    adopted = contents_.rights.plan_missing_groups(*policy);
+    if (!adopted)
+      return reply_json(to, "{}");
+  }
+  const auto planned =
+      adopted ? result<cluster::security_entry>{*adopted} : plan_access(asked, why);
   if (!planned) {
     const auto code = planned.error().code;
     return refuse(to, code == errc::bad_format ? errc::invalid_request : code,

@@ -200,6 +200,9 @@ metadata_actor::mirror_part::why_access_is_not_copied(const wire::mirror_link& l
   if ((acls || users) && (book == nullptr || !book->enabled))
     return std::string{acls ? "--acls" : "--users"} +
            " needs authentication: set auth.enabled = true on each node";
+  if ((acls || users) && book->allows_everything())
+    return acls ? "--acls has no effect with auth.authorizer = \"none\": set another one first"
+                : "";
   if (acls && !book->rules)
     return "--acls would lock you out, because this cluster has no rules yet: give yourself the "
            "right admin on all topics first (lnc acl)";

@@ -343,9 +343,11 @@ void metadata_actor::node_part::tell_age() const {
     return;
   const auto level =
       std::max(actor_.directory_.formats().level(), actor_.contents_.places.formats());
+  const auto founded = runtime::level_of_directory(version_of(notes_->cluster));
   actor_.options_.access->set_age(is_new_cluster()                     ? cluster_age::new_cluster
                                   : level >= runtime::principals_level ? cluster_age::upgraded
-                                                                       : cluster_age::upgrading);
+                                                                       : cluster_age::upgrading,
+                                  founded >= runtime::missing_groups_level);
 }
 
 std::map<node_id, std::uint64_t> metadata_actor::node_part::partitions_max() const {

@@ -67,12 +67,15 @@ class kafka_source final : public cluster::mirror::source_cluster {
     const auto server = connect_to_lance(link_, means_);
     if (!server)
       return tl::unexpected{server.error()};
-    auto found = read_grants(**server, true);
+    auto found = read_grants(**server, true, &missing_groups_);
     if (!found)
       return failed_with(found.error().code == errc::not_authorized ? mirror_cause::not_authorized
                                                                     : mirror_cause::unreachable,
                          "the rules of the source: " + found.error().sentence);
     return *std::move(found);
+  }
+  std::optional<wire::missing_groups_policy> missing_groups() const override {
+    return missing_groups_;
   }
   cluster::mirror::default_access access_without_acls() override {
     return read_default_access(session_);
@@ -123,6 +126,7 @@ class kafka_source final : public cluster::mirror::source_cluster {
   coordinators coordinators_{session_};
   fetches fetches_{session_};
   produces produces_{session_};
+  std::optional<wire::missing_groups_policy> missing_groups_;
   std::atomic<bool> woken_{false};
 };
 

@@ -1,9 +1,11 @@
 #include "actors/mirror/lance_source.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/mirror/source_session.hpp"
 #include "client/kafka/scram_login.hpp"
+#include "cluster/security/acl_table.hpp"
 
 namespace lance::actors::mirror {
 
@@ -40,8 +42,9 @@ connect_to_lance(const wire::mirror_link& link, const source_means& means) {
   return server;
 }
 
-client::outcome<std::vector<cluster::mirror::grant>> read_grants(client::admin& server,
-                                                                 bool with_files) {
+client::outcome<std::vector<cluster::mirror::grant>>
+read_grants(client::admin& server, bool with_files,
+            std::optional<wire::missing_groups_policy>* missing_groups) {
   const auto acls = server.describe_acls();
   const auto described = acls.and_then([&](const auto&) { return server.describe_access(); });
   if (!described)
@@ -50,6 +53,10 @@ client::outcome<std::vector<cluster::mirror::grant>> read_grants(client::admin& 
   cluster::mirror::add_grants(grants, described->rules);
   if (with_files)
     cluster::mirror::add_grants(grants, described->file_rules);
+  if (missing_groups != nullptr)
+    *missing_groups = std::ranges::any_of(*acls, cluster::denies_group)
+                          ? std::optional{described->missing_groups}
+                          : std::nullopt;
   return grants;
 }
 

@@ -14,7 +14,9 @@ namespace lance::actors::mirror {
 connect_to_lance(const wire::mirror_link& link, const source_means& means);
 
 /// Returns the ACLs and rules of a LANCE. `with_files` adds the rules of its `auth.acl`.
+/// `missing_groups` gets the cluster's choice if a DENY names a group, and else nothing.
 [[nodiscard]] client::outcome<std::vector<cluster::mirror::grant>>
-read_grants(client::admin& server, bool with_files);
+read_grants(client::admin& server, bool with_files,
+            std::optional<wire::missing_groups_policy>* missing_groups = nullptr);
 
 } // namespace lance::actors::mirror

@@ -484,6 +484,13 @@ cluster::mirror::call_result<std::vector<cluster::mirror::grant>> local_target::
   return *std::move(stored);
 }
 
+cluster::mirror::call_result<>
+local_target::adopt_missing_groups(const wire::missing_groups_policy& policy) {
+  if (const auto done = admin_.change_access(policy); !done)
+    return target_failure(done.error());
+  return {};
+}
+
 // Each DENY is added before new rights, and removed last. A right is added before the one that it
 // replaces is removed, so that its clients are never refused.
 cluster::mirror::call_result<>

@@ -66,6 +66,8 @@ class local_target final : public cluster::mirror::target_cluster {
 
   cluster::mirror::call_result<std::vector<cluster::mirror::grant>> grants() override;
   cluster::mirror::call_result<>
+  adopt_missing_groups(const wire::missing_groups_policy& policy) override;
+  cluster::mirror::call_result<>
   change_grants(std::span<const cluster::mirror::grant> added,
                 std::span<const cluster::mirror::grant> removed) override;
 

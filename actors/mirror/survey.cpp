@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "actors/mirror/lance_source.hpp"
 #include "actors/mirror/source_calls.hpp"
 #include "actors/mirror/user_copy.hpp"
 #include "client/records/units.hpp"
@@ -210,11 +211,21 @@ class surveyor {
     if (!is_lance)
       remark("acls", "Kafka shows neither its super.users nor a provider's roles. Their clients "
                      "have no rights here until lnc acl allow gives them some");
+    if (is_lance && has_kafka_authorizer())
+      remark("acls", "the source has auth.authorizer = \"kafka\", which no link copies. Set it, "
+                     "auth.super_users and auth.allow_if_no_acl here as at the source");
     if (is_lance ? acls->empty() : usual != default_access::denied)
       remark("acls", "this cluster denies by default. If the source allows by default "
                      "(allow.everyone.if.no.acl.found), each topic, group and transactional id "
                      "without an ACL needs one before its clients move");
     survey_copied_acls();
+  }
+
+  // survey_copied_acls() reports a source that does not answer.
+  bool has_kafka_authorizer() {
+    const auto server = connect_to_lance(link_, means_);
+    return server &&
+           (*server)->describe_access().value_or(wire::access_description{}).authorizer == "kafka";
   }
 
   void survey_copied_acls() {

@@ -61,7 +61,7 @@ void client_logins::renew(connection& of) {
   const auto& current = of.client.current_caller();
   if (!of.client.subject.empty()) {
     log_in_subject(of, current);
-  } else if (current.login && !current.login->groups.empty()) {
+  } else if (current.login && (!current.login->groups.empty() || current.login->unclear)) {
     auto who = book_->with_login(current, current.login);
     if (has_too_many_groups(who)) {
       note_failure(of, who.login->user, too_many_groups_text);
@@ -198,6 +198,7 @@ void client_logins::act_for(connection& inner, const delegated_caller& delegated
   inner.client.login_edition = book_->edition;
   inner.client.id = "console";
   inner.client.stranger.address = who.address;
+  inner.client.stranger.by_http = true;
   inner.client.who = who.known() ? std::make_shared<const caller>(std::move(who)) : nullptr;
   if (inner.client.who != nullptr)
     renew(inner);

@@ -37,6 +37,13 @@ bool denies_own_group(const caller& who, byte_view payload) {
                     wire::acl_cluster_name) == cluster::acl_verdict::denied;
 }
 
+const wire::acl* audited_acl(const access_book& book, const caller& who,
+                             const cluster::needed_right* right, std::string_view name,
+                             wire::acl_permission outcome) noexcept {
+  const auto* found = right != nullptr ? authorizer{book, who}.deciding_acl(*right, name) : nullptr;
+  return found != nullptr && found->permission == outcome ? found : nullptr;
+}
+
 void note_author(change_authors& authors, wire::command code, byte_view payload,
                  const topic_names& names, const caller& who) {
   const auto now_ms = runtime::real_clock{}.steady_ns() / ms_in_ns;
@@ -280,7 +287,7 @@ permission network_actor::judge_fetch(connection& from, log_id log, bool reads) 
       client.check(reads ? cluster::rights::read_topic : cluster::rights::describe_topic, topic);
   // An unknown topic gets the answer of a forbidden one, unless no topic is forbidden.
   const bool hidden = topic.empty() && logins_.last_book().rules &&
-                      !logins_.last_book().write_only && !from.client.current_caller().node;
+                      !logins_.last_book().write_only && !client.is_unlimited();
   return judged == permission::allowed && hidden ? client.refusal() : judged;
 }
 
@@ -295,9 +302,9 @@ bool network_actor::not_heard_of(std::uint32_t topic) const {
 // here. False: it may not.
 bool network_actor::keep_unjudged(connection& from, const client_frame& frame, byte_view payload) {
   const auto* what = find_operation(wire::command_of(frame.header));
-  if (from.client.who == nullptr || what == nullptr || !what->asks.audited ||
-      payload.size() > wire::json_request_bytes_max || unjudged_.size() >= unjudged_max ||
-      now_ns_ > from.request_ns() + unjudged_wait_ns)
+  if ((from.client.who == nullptr && !logins_.last_book().follows_kafka()) || what == nullptr ||
+      !what->asks.audited || payload.size() > wire::json_request_bytes_max ||
+      unjudged_.size() >= unjudged_max || now_ns_ > from.request_ns() + unjudged_wait_ns)
     return false;
   unjudged_.push_back(
       {from.body_address(), frame.header, frame.kind, {payload.begin(), payload.end()}});
@@ -325,7 +332,7 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
       judge_request(current, from.client.current_caller(), code, payload, names_, checked);
   const auto* right = checked.right ? &*checked.right : nullptr;
   if (guarded || judged == permission::allowed) {
-    if (code == wire::command::change_access &&
+    if (code == wire::command::change_access && !current.follows_kafka() &&
         denies_own_group(from.client.current_caller(), payload)) {
       from.refuse(errc::invalid_request,
                   "this would remove your own admin rights, because the DENY applies to one of "
@@ -335,7 +342,9 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
     if (what != nullptr && what->asks.audited && current.enabled)
       audit_log::allowed({from.client.current_caller().name(), from.client.id,
                           from.client.stranger.address, wire::name_of(code), right, checked.name,
-                          "allowed"});
+                          "allowed", from.client.current_caller().identities,
+                          audited_acl(current, from.client.current_caller(), right, checked.name,
+                                      wire::acl_permission::allow)});
     if (what != nullptr && what->asks.audited && options_.clients != nullptr)
       note_author(options_.clients->authors(), code, payload, names_, from.client.current_caller());
     return true;
@@ -373,9 +382,11 @@ void network_actor::note_refusal(connection& from, std::string_view command,
   metrics_.add(counter::errors_auth);
   metrics_.add(why == permission::not_authenticated ? counter::auth_not_authenticated
                                                     : counter::auth_not_authorized);
-  audit_.refused({from.client.current_caller().name(), from.client.id, from.client.stranger.address,
-                  command, right, name,
-                  why == permission::not_authenticated ? "not authenticated" : "not authorized"},
+  const auto& who = from.client.current_caller();
+  audit_.refused({who.name(), from.client.id, from.client.stranger.address, command, right, name,
+                  why == permission::not_authenticated ? "not authenticated" : "not authorized",
+                  who.identities,
+                  audited_acl(logins_.last_book(), who, right, name, wire::acl_permission::deny)},
                  from.client.audited, now_ns_);
   report_denial(from, command, right, name, why);
 }

@@ -5,6 +5,7 @@
 #include "actors/clients/client_table.hpp"
 #include "actors/net/network_actor.hpp"
 #include "actors/net/socket_ends.hpp"
+#include "cluster/security/acl_words.hpp"
 #include "wire/control_json.hpp"
 #include "wire/denial_text.hpp"
 #include "wire/node_reports.hpp"
@@ -107,15 +108,17 @@ void network_actor::report_denial(connection& of, std::string_view request,
            : right->resource == acl_resource::group   ? "GROUP_AUTHORIZATION_FAILED"
            : right->resource == acl_resource::cluster ? "CLUSTER_AUTHORIZATION_FAILED"
                                                       : "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
-  const bool by_acl = authorizer{logins_.last_book(), of.client.current_caller()}.is_denied(
-      *right, right->resource == acl_resource::cluster ? wire::acl_cluster_name : name);
+  const auto* acl =
+      authorizer{logins_.last_book(), of.client.current_caller()}.deciding_acl(*right, name);
+  const bool by_acl = acl != nullptr && acl->permission == wire::acl_permission::deny;
   of.client.activity.note_error(
       {.code = code,
        .request = request,
        .resource = to_text(right->resource),
        .name = name,
        .operation = to_text(right->operation),
-       .message = by_acl ? wire::denial_text::denied_by_acl : wire::denial_text::not_granted});
+       .message = by_acl ? wire::denial_text::denied_by_acl : wire::denial_text::not_granted,
+       .acl = by_acl ? cluster::acl_arguments(*acl) : std::string{}});
 }
 
 void network_actor::note_hello(connection& from, byte_view payload) {

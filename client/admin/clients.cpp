@@ -48,6 +48,8 @@ void merge_client(wire::client_info& to, wire::client_info more, node_id node) {
     to.nodes.clear();
   if (to.connections == 0 || more.connections > 0)
     to.nodes.push_back(node);
+  if (more.last_ms >= to.last_ms)
+    to.groups = std::move(more.groups);
   to.key = std::move(more.key);
   to.connections += more.connections;
   to.connects += more.connects;
@@ -86,6 +88,11 @@ cluster_clients merge_client_reports(std::vector<wire::node_report> reports,
     all.now_ms = std::max(all.now_ms, report->now_ms);
     all.own_only = all.own_only || report->own_only;
     all.truncated = all.truncated || report->truncated;
+    for (auto& one : report->rights)
+      if (one.client < report->clients.size()) {
+        report->clients[one.client].groups = std::move(one.groups);
+        report->clients[one.client].last_error.acl = std::move(one.acl);
+      }
     for (auto& one : report->clients) {
       auto& to = clients[one.key];
       merge_client(to, std::move(one), each.node);
@@ -121,6 +128,22 @@ outcome<cluster_clients> list_clients(admin& servers, const wire::client_query& 
   if (!reports)
     return tl::unexpected{std::move(reports.error())};
   return merge_client_reports(*std::move(reports), query);
+}
+
+outcome<std::optional<wire::client_info>>
+latest_client_of(admin& servers, const std::string& identity, const std::string& address) {
+  auto all = list_clients(
+      servers, {.text = identity.substr(0, wire::client_text_bytes_max), .topics_max = 0});
+  if (!all)
+    return tl::unexpected{std::move(all.error())};
+  // The names of a certificate stand before the user.
+  std::erase_if(all->clients, [&](const wire::client_info& each) {
+    return each.key.identity != identity && !each.key.identity.ends_with(' ' + identity);
+  });
+  const auto latest = std::ranges::max_element(all->clients, {}, [&](const auto& each) {
+    return std::pair{each.key.address == address, each.last_ms};
+  });
+  return latest == all->clients.end() ? std::nullopt : std::optional{std::move(*latest)};
 }
 
 } // namespace lance::client

@@ -1,6 +1,8 @@
 // Lists the clients of a whole cluster, and the logins that its nodes have refused.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "client/admin/node_reports.hpp"
@@ -16,6 +18,11 @@ struct cluster_clients : wire::client_report {
 /// Blocks, and fails, as ask_nodes() does. Errors: invalid_request (the query is too long), too.
 [[nodiscard]] outcome<cluster_clients> list_clients(admin& servers,
                                                     const wire::client_query& query = {});
+
+/// Returns the user's client that was active last, preferably one at `address`. Only its token
+/// tells the groups of a user. Blocks, and fails, as list_clients() does.
+[[nodiscard]] outcome<std::optional<wire::client_info>>
+latest_client_of(admin& servers, const std::string& identity, const std::string& address);
 
 /// Merges what the nodes have answered to the query.
 [[nodiscard]] cluster_clients merge_client_reports(std::vector<wire::node_report> reports,

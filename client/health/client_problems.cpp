@@ -239,6 +239,12 @@ bool names_client(const wire::acl& entry, const wire::client_key& client) {
   return entry.principal == "User:*";
 }
 
+bool names_group_of(const wire::acl& entry, const wire::client_info& client) {
+  return std::ranges::any_of(client.groups, [&](const std::string& group) {
+    return names_client(entry, {.address = client.key.address, .identity = group});
+  });
+}
+
 bool causes_denial(const wire::acl& entry, const wire::client_info& client) {
   const auto& error = client.last_error;
   const bool of_cluster = entry.resource == wire::acl_resource::cluster;
@@ -247,7 +253,7 @@ bool causes_denial(const wire::acl& entry, const wire::client_info& client) {
           to_text(entry.operation) == error.operation) &&
          (of_cluster ||
           matches({.pattern = wire::acl_pattern::match, .name = error.name}, entry)) &&
-         names_client(entry, client.key);
+         (names_client(entry, client.key) || names_group_of(entry, client));
 }
 
 // A DENY comes before every ALLOW, so no grant is proposed.
@@ -258,6 +264,9 @@ void word_denying_acls(problem& to, const wire::client_info& client,
              client.last_error.operation + " it. Granting the right would not help.";
   to.remedy = "If the client should have the right, delete that ACL. It may deny other clients or "
               "names, too.";
+  if (std::ranges::any_of(client.groups, wire::is_unknown_groups))
+    to.cause += " Its token does not tell its groups, so each DENY for its issuer's groups applies "
+                "(auth.issuer.missing_groups).";
   for (const auto& each : denials) {
     if (to.commands.size() == commands_max || !causes_denial(each, client))
       continue;

@@ -65,6 +65,7 @@ result<entry_kind> kind_of(byte_view entry) noexcept {
   case entry_kind::user_kept:
   case entry_kind::acls_added:
   case entry_kind::acls_removed:
+  case entry_kind::missing_groups_kept:
   case entry_kind::token_removed:
   case entry_kind::access_kept:
   case entry_kind::access_closed:

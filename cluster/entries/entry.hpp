@@ -57,6 +57,7 @@ enum class entry_kind : std::uint8_t {
   acls_added = 0x18, ///< This kind and the next need format level 4.
   acls_removed = 0x19,
   group_logs_recovered = 0x1a, ///< The entry needs format level 4.
+  missing_groups_kept = 0x1c,  ///< The entry needs format level 6.
   resized_log_placed = 0x1d,   ///< The entry needs format level 6.
   throttles_kept = 0x1e,       ///< The entry needs format level 5.
   offset_committed = 0x20,

@@ -183,6 +183,10 @@ call_result<std::vector<wire::mirror_note>> copy_acls(const std::string& link,
         {"acls", {wire::mirror_cause::none, "the source has no authorizer, so it has no ACLs"}}};
   if (!compared)
     return tl::unexpected{compared.error()};
+  // The choice goes first, because a DENY for a group fixes it.
+  if (const auto policy = source.missing_groups(); policy && !compared->state.has_ended)
+    if (const auto adopted = target.adopt_missing_groups(*policy); !adopted)
+      return tl::unexpected{adopted.error()};
   auto plan = plan_grants(compared->state);
   // These tables may be stale, and a grant without a mark would never be revoked.
   for (const auto& each : plan.added)

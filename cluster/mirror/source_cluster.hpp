@@ -167,6 +167,10 @@ class source_cluster {
                                                                  std::int32_t broker) = 0;
   /// Returns the ACLs and rules of a LANCE as they are stored, which acls() can only approximate.
   [[nodiscard]] virtual call_result<std::vector<grant>> grants() = 0;
+  /// Returns how the LANCE treated tokens without groups at the last grants() that succeeded.
+  [[nodiscard]] virtual std::optional<wire::missing_groups_policy> missing_groups() const {
+    return std::nullopt;
+  }
   [[nodiscard]] virtual default_access access_without_acls() = 0;
   [[nodiscard]] virtual call_result<> create_acls(std::span<const wire::acl> acls) = 0;
   [[nodiscard]] virtual call_result<> delete_acls(std::span<const wire::acl> acls) = 0;

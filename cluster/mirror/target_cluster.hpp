@@ -160,6 +160,10 @@ class target_cluster {
 
   /// Returns the stored ACLs and rules.
   [[nodiscard]] virtual call_result<std::vector<grant>> grants() = 0;
+  /// Offers the source's choice to this cluster: see security::plan_missing_groups().
+  [[nodiscard]] virtual call_result<> adopt_missing_groups(const wire::missing_groups_policy&) {
+    return {};
+  }
   /// Adds and removes grants. Meanwhile no client gains a permission that it has neither before nor
   /// after the change.
   [[nodiscard]] virtual call_result<> change_grants(std::span<const grant> added,

@@ -32,6 +32,12 @@ bool is_denial(const acl& entry) noexcept {
   return entry.permission == acl_permission::deny;
 }
 
+acl_verdict verdict_of_acl(const acl* deciding) noexcept {
+  if (deciding == nullptr)
+    return acl_verdict::no_match;
+  return is_denial(*deciding) ? acl_verdict::denied : acl_verdict::allowed;
+}
+
 bool covers_operation(const acl& entry, acl_operation wanted) noexcept {
   const auto named = entry.operation;
   if (named == acl_operation::all || named == wanted)
@@ -95,6 +101,19 @@ result<std::string> identity_of(std::string_view principal) {
   return wire::user_identity(name);
 }
 
+std::string_view issuer_prefix_of(std::string_view identity,
+                                  std::span<const std::string> prefixes) noexcept {
+  identity.remove_prefix(identity.find(':') + 1);
+  for (const auto& each : prefixes)
+    if (!each.empty() && identity.starts_with(each))
+      return each;
+  return {};
+}
+
+bool denies_group(const acl& entry) noexcept {
+  return is_denial(entry) && entry.principal.starts_with(group_principal);
+}
+
 // --- changes -----------------------------------------------------------------------------------
 
 acl_table::acls_by_identity acl_table::select(std::span<const acl> acls, bool stored) const {
@@ -142,6 +161,8 @@ result<> acl_table::add(std::span<const acl> acls) {
       ++size_;
       bytes_ += stored_bytes(each);
       denials_ += is_denial(each) ? 1 : 0;
+      if (denies_group(each))
+        ++denied_groups_[key];
     }
     toggle(key, added);
   }
@@ -154,6 +175,8 @@ void acl_table::remove(std::span<const acl> acls) {
       --size_;
       bytes_ -= stored_bytes(each);
       denials_ -= is_denial(each) ? 1 : 0;
+      if (denies_group(each) && --denied_groups_[key] == 0)
+        denied_groups_.erase(key);
     }
     toggle(key, removed);
   }
@@ -172,21 +195,32 @@ void acl_table::each_list(const acl_client& client, Visit visit) const {
                covers_host(entry, client.address);
       });
   };
-  look_at(acl_wildcard,
-          client.identities.empty() || client.identities.front() == anonymous_identity);
-  for (const auto& each : client.identities)
-    look_at(each, false);
+  const bool anonymous =
+      client.identities.empty() || client.identities.front() == anonymous_identity;
+  look_at(acl_wildcard, anonymous && !client.wildcard_allows_anonymous);
+  for (const std::string_view each : client.identities) {
+    if (!wire::is_unknown_groups(each)) {
+      look_at(each, false);
+      continue;
+    }
+    const auto start = each.substr(0, each.size() - 1);
+    for (const auto& [group, count] : denied_groups_)
+      if (start == wire::group_identity_prefix
+              ? issuer_prefix_of(group, client.issuer_prefixes).empty()
+              : group.starts_with(start))
+        look_at(group, true);
+  }
 }
 
 // With the pattern `prefixed` the verdict is about all names that begin with `name`.
-acl_verdict acl_table::judge(const acl_client& client, acl_operation operation,
-                             acl_resource resource, std::string_view name,
-                             acl_pattern pattern) const noexcept {
-  auto verdict = acl_verdict::no_match;
+const acl* acl_table::deciding(const acl_client& client, acl_operation operation,
+                               acl_resource resource, std::string_view name,
+                               acl_pattern pattern) const noexcept {
+  const acl* found = nullptr;
   each_list(client, [&](const acl_list& list, const auto& applies) {
     const auto take = [&](const acl& entry) {
-      if (verdict != acl_verdict::denied && applies(entry, operation))
-        verdict = is_denial(entry) ? acl_verdict::denied : acl_verdict::allowed;
+      if (verdict_of_acl(found) != acl_verdict::denied && applies(entry, operation))
+        found = &entry;
     };
     const auto take_literal = [&](std::string_view literal) {
       const resource_key key{resource, acl_pattern::literal, literal};
@@ -199,12 +233,27 @@ acl_verdict acl_table::judge(const acl_client& client, acl_operation operation,
       take_literal(name);
     each_prefix_of(list, resource, name, take);
   });
-  return verdict;
+  return found;
 }
 
 acl_verdict acl_table::judge(const acl_client& client, acl_operation operation,
                              acl_resource resource, std::string_view name) const noexcept {
-  return judge(client, operation, resource, name, acl_pattern::literal);
+  return verdict_of_acl(deciding(client, operation, resource, name));
+}
+
+acl_table acl_table::covered_resources() const {
+  std::set<resource_key> resources;
+  for (const auto& [identity, list] : lists_)
+    for (const auto& each : *list)
+      resources.insert(resource_key_of(each));
+  std::set<acl> denials;
+  for (const auto& [resource, pattern, name] : resources)
+    denials.insert({resource, pattern, std::string{name}, "User:*", std::string{acl_wildcard},
+                    acl_operation::all, acl_permission::deny});
+  acl_table covered;
+  covered.toggle(std::string{acl_wildcard}, denials);
+  covered.size_ = covered.denials_ = denials.size();
+  return covered;
 }
 
 bool acl_table::allows_some(const acl_client& client, acl_operation operation,
@@ -213,8 +262,8 @@ bool acl_table::allows_some(const acl_client& client, acl_operation operation,
   each_list(client, [&](const acl_list& list, const auto& applies) {
     found = found || std::ranges::any_of(list, [&](const acl& entry) {
               return entry.resource == resource && !is_denial(entry) && applies(entry, operation) &&
-                     judge(client, operation, resource, entry.name, entry.pattern) ==
-                         acl_verdict::allowed;
+                     verdict_of_acl(deciding(client, operation, resource, entry.name,
+                                             entry.pattern)) == acl_verdict::allowed;
             });
   });
   return found;

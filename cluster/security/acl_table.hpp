@@ -31,11 +31,18 @@ inline constexpr std::size_t acls_bytes_max = 8 * 1024 * 1024;
 /// `cert:NAME`, and `Group:ops` is `group:ops`. The error for other types is unsupported.
 [[nodiscard]] result<std::string> identity_of(std::string_view principal);
 using wire::principal_of;
+/// Returns the prefix of the issuer that owns the identity of a user or group, or an empty text.
+[[nodiscard]] std::string_view issuer_prefix_of(std::string_view identity,
+                                                std::span<const std::string> prefixes) noexcept;
+[[nodiscard]] bool denies_group(const wire::acl& entry) noexcept;
 
 struct acl_client {
   std::span<const std::string> identities;
   /// If the address is empty it is not known: then each DENY of a host applies, and no ALLOW.
   std::string_view address;
+  bool wildcard_allows_anonymous = false; ///< Kafka's meaning of an ALLOW for `User:*`.
+  /// Prefixes of all issuers. The issuer without a prefix owns the groups that have none of them.
+  std::span<const std::string> issuer_prefixes{};
 };
 
 enum class acl_verdict : std::uint8_t { no_match, allowed, denied };
@@ -54,6 +61,14 @@ class acl_table {
   [[nodiscard]] acl_verdict judge(const acl_client& client, wire::acl_operation operation,
                                   wire::acl_resource resource,
                                   std::string_view name) const noexcept;
+  /// Returns the ACL behind the verdict of judge(), or null. It is valid until the table changes.
+  [[nodiscard]] const wire::acl*
+  deciding(const acl_client& client, wire::acl_operation operation, wire::acl_resource resource,
+           std::string_view name,
+           wire::acl_pattern pattern = wire::acl_pattern::literal) const noexcept;
+  /// Returns a table that denies everything on exactly those resources that an ACL applies to,
+  /// whatever its principal. The cost grows with the number of ACLs.
+  [[nodiscard]] acl_table covered_resources() const;
   /// Tells whether the client may do this with at least one resource of the type.
   [[nodiscard]] bool allows_some(const acl_client& client, wire::acl_operation operation,
                                  wire::acl_resource resource) const noexcept;
@@ -76,6 +91,10 @@ class acl_table {
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
   [[nodiscard]] bool has_denials() const noexcept { return denials_ > 0; }
+  /// Returns the number of DENY entries for the identity of each group that has any.
+  [[nodiscard]] const std::map<std::string, std::size_t>& denied_groups() const noexcept {
+    return denied_groups_;
+  }
   /// Tells whether an ACL allows something to `User:ANONYMOUS`.
   [[nodiscard]] bool allows_anonymous() const noexcept;
 
@@ -87,9 +106,6 @@ class acl_table {
 
   template <class Visit>
   void each_list(const acl_client& client, Visit visit) const;
-  [[nodiscard]] acl_verdict judge(const acl_client& client, wire::acl_operation operation,
-                                  wire::acl_resource resource, std::string_view name,
-                                  wire::acl_pattern pattern) const noexcept;
   /// Returns those of the ACLs that are stored, or those that are not.
   [[nodiscard]] acls_by_identity select(std::span<const wire::acl> acls, bool stored) const;
   [[nodiscard]] bool fits(const acls_by_identity& added) const;
@@ -98,6 +114,7 @@ class acl_table {
 
   /// The key is the identity that the principal names.
   std::map<std::string, std::shared_ptr<const acl_list>, std::less<>> lists_;
+  std::map<std::string, std::size_t> denied_groups_;
   std::size_t size_ = 0;
   std::size_t bytes_ = 0;
   std::size_t denials_ = 0;

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "cluster/entries/entry_layout.hpp"
-#include "runtime/released_formats.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::cluster {
 
@@ -21,7 +21,7 @@ struct access_text {
   }
 };
 using stored_entry = std::variant<token_kept, token_removed, access_text, access_closed, quota_kept,
-                                  acls_added, acls_removed>;
+                                  acls_added, acls_removed, missing_groups_kept>;
 
 stored_entry stored(const access_kept& entry) {
   access_rules rules;
@@ -55,6 +55,9 @@ bool consistent(const access_text& entry) {
 }
 bool consistent(const access_closed& entry) {
   return entry.identity.empty() || can_have_rules(entry.identity);
+}
+bool consistent(const missing_groups_kept&) {
+  return true;
 }
 bool consistent(const quota_kept& entry) {
   return quota_subject::parse(entry.identity).has_value();
@@ -105,6 +108,8 @@ result<security_entry> decode_security(byte_view bytes) {
 std::uint32_t level_of(const security_entry& entry) noexcept {
   if (std::holds_alternative<acls_added>(entry) || std::holds_alternative<acls_removed>(entry))
     return runtime::acl_level;
+  if (std::holds_alternative<missing_groups_kept>(entry))
+    return runtime::missing_groups_level;
   if (std::holds_alternative<quota_kept>(entry))
     return 3;
   if (const auto* token = std::get_if<token_kept>(&entry)) {
@@ -265,6 +270,24 @@ result<security_entry> security::plan_remove_acls(const std::vector<wire::acl>& 
   return acls_removed{acls};
 }
 
+std::optional<security_entry>
+security::plan_missing_groups(const wire::missing_groups_policy& of_source) const {
+  if (missing_groups_ == of_source)
+    return std::nullopt;
+  if (!acls_.denied_groups().empty()) {
+    if (!missing_groups_)
+      return std::nullopt;
+    const auto& kept = *missing_groups_;
+    const auto weakens = [&](const std::string& prefix) {
+      return kept.denies_for(prefix) && !of_source.denies_for(prefix);
+    };
+    if ((kept.denies && !of_source.denies) || std::ranges::any_of(kept.exceptions, weakens) ||
+        std::ranges::any_of(of_source.exceptions, weakens))
+      return std::nullopt;
+  }
+  return missing_groups_kept{of_source};
+}
+
 // --- applying ----------------------------------------------------------------------------------
 
 result<> security::apply(const security_entry& entry) {
@@ -323,6 +346,11 @@ result<> security::change(const acls_removed& entry) {
   return {};
 }
 
+result<> security::change(const missing_groups_kept& entry) {
+  missing_groups_ = entry.policy;
+  return {};
+}
+
 std::vector<std::vector<std::byte>> security::snapshot() const {
   std::vector<std::vector<std::byte>> entries;
   if (closed_)
@@ -336,6 +364,8 @@ std::vector<std::vector<std::byte>> security::snapshot() const {
     entries.push_back(encode(access_kept{each, rules_of(each)}));
   for (const auto& [identity, quota] : quotas_)
     entries.push_back(encode(quota_kept{identity, quota}));
+  if (missing_groups_)
+    entries.push_back(encode(missing_groups_kept{*missing_groups_}));
   const auto acls = acls_.find({});
   for (const auto batch : wire::in_batches(acls))
     entries.push_back(encode(acls_added{{batch.begin(), batch.end()}}));
@@ -350,6 +380,7 @@ bool operator==(const security& a, const security& b) {
     return one == other;
   };
   return a.closed_ == b.closed_ && a.quotas_ == b.quotas_ && a.acls_ == b.acls_ &&
+         a.missing_groups_ == b.missing_groups_ &&
          same(a.tokens_.rows(), b.tokens_.rows(),
               [](const auto& x, const auto& y) { return x.name < y.name; }) &&
          same(a.rules_.rules(), b.rules_.rules(), [](const auto& x, const auto& y) {

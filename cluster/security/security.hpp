@@ -7,6 +7,7 @@
 #pragma once
 
 #include <array>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "cluster/security/acl_table.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/quota.hpp"
+#include "wire/missing_groups.hpp"
 
 namespace lance::cluster {
 
@@ -94,8 +96,16 @@ struct acls_removed {
   friend bool operator==(const acls_removed&, const acls_removed&) = default;
 };
 
+/// The choice of the cluster from which a mirror or a restore has copied a DENY for a group.
+struct missing_groups_kept {
+  wire::missing_groups_policy policy;
+  static constexpr auto kind = entry_kind::missing_groups_kept;
+  static void layout(auto& self, auto& io) { io(self.policy); }
+  friend bool operator==(const missing_groups_kept&, const missing_groups_kept&) = default;
+};
+
 using security_entry = std::variant<token_kept, token_removed, access_kept, access_closed,
-                                    quota_kept, acls_added, acls_removed>;
+                                    quota_kept, acls_added, acls_removed, missing_groups_kept>;
 
 /// The format level from which on nodes read this entry.
 [[nodiscard]] std::uint32_t level_of(const security_entry& entry) noexcept;
@@ -138,6 +148,12 @@ class security {
   [[nodiscard]] static result<security_entry> plan_remove_acls(const std::vector<wire::acl>& acls,
                                                                std::string& why);
 
+  /// Returns the entry that adopts a source's choice, or nothing if the table stays as it is. Once
+  /// a DENY names a group, only an adopted choice changes, and it only becomes stricter: an old
+  /// backup or a second link must not weaken a DENY.
+  [[nodiscard]] std::optional<security_entry>
+  plan_missing_groups(const wire::missing_groups_policy& of_source) const;
+
   /// Errors leave the tables unchanged: unknown_member, invalid_name, throttled, bad_format.
   result<> apply(const security_entry& entry);
   /// As metadata::snapshot().
@@ -147,6 +163,9 @@ class security {
   [[nodiscard]] const access_rules& rules() const noexcept { return rules_; }
   [[nodiscard]] const acl_table& acls() const noexcept { return acls_; }
   [[nodiscard]] const identity_quotas& quotas() const noexcept { return quotas_; }
+  [[nodiscard]] const std::optional<wire::missing_groups_policy>& missing_groups() const noexcept {
+    return missing_groups_;
+  }
 
   /// Nothing is allowed but what rules allow, also where there are none any more.
   [[nodiscard]] bool closed() const noexcept { return closed_ || !rules_.rules().empty(); }
@@ -162,12 +181,14 @@ class security {
   result<> change(const quota_kept& entry);
   result<> change(const acls_added& entry);
   result<> change(const acls_removed& entry);
+  result<> change(const missing_groups_kept& entry);
 
   credentials tokens_;
   access_rules rules_;
   acl_table acls_;
   bool closed_ = false;
   identity_quotas quotas_;
+  std::optional<wire::missing_groups_policy> missing_groups_;
 };
 
 } // namespace lance::cluster

@@ -197,6 +197,8 @@ class apply_run {
       auto warning = printable_in_line(warning_of_principal(server_, acl));
       if (!warning.empty() && acl.permission == wire::acl_permission::deny)
         return refuse(errc::unsupported, std::move(warning));
+      if (warning.empty())
+        warning = printable_in_line(warning_of_group_denial(server_, acl));
       if (!warning.empty())
         shared_.complain("warning: " + warning);
     }

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "client/cli/input/units.hpp"
-#include "client/cli/output/acl_text.hpp"
 #include "client/cli/output/acl_warning.hpp"
 #include "cluster/security/access.hpp"
 #include "cluster/security/acl_flaws.hpp"
 #include "cluster/security/acl_table.hpp"
+#include "cluster/security/acl_words.hpp"
 #include "runtime/shell_word.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/kept_groups.hpp"
@@ -260,7 +260,7 @@ class apply_planner {
                                   acl.resource == wire::acl_resource::cluster, action);
       if (acl.permission == wire::acl_permission::deny)
         stage = action == create ? apply_stage::denials : apply_stage::removed_denials;
-      add(stage, {action, apply_kind::acl, acl_arguments(acl), line}).request =
+      add(stage, {action, apply_kind::acl, cluster::acl_arguments(acl), line}).request =
           action == create ? wire::access_change{wire::added_acls{{acl}}}
                            : wire::removed_acls{{acl}};
     }

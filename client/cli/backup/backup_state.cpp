@@ -337,6 +337,8 @@ std::string encode(const backup_state& state) {
              {"cluster", state.cluster}};
   if (state.run > 0)
     first["run"] = state.run;
+  if (state.access.missing_groups != wire::missing_groups_policy{})
+    first["missing_groups"] = member_writer::value_of(state.access.missing_groups);
   add_line(text, first);
   for (const auto& topic : state.topics)
     add_line(text, member_writer::value_of(topic));
@@ -392,6 +394,7 @@ tl::expected<backup_state, parse_problem> parse_backup_state(std::string_view te
   backup_state state;
   first("time", state.time_s);
   first("cluster", state.cluster);
+  first("missing_groups", state.access.missing_groups, {.sparse = true});
   state.run = run_in(text.substr(0, first_end));
   if (!first.problem().empty())
     return damaged("line 1: '" + first.problem() + "' is missing or wrong");

@@ -23,13 +23,14 @@
 #include "client/cli/input/interrupt.hpp"
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/units.hpp"
-#include "client/cli/output/acl_text.hpp"
 #include "client/cli/output/acl_warning.hpp"
 #include "client/cli/output/progress.hpp"
 #include "client/cli/servers/bucket_fit.hpp"
 #include "client/cli/servers/fitting_policy.hpp"
 #include "client/cli/servers/payload_limit.hpp"
 #include "client/cli/servers/policy_difference.hpp"
+#include "cluster/security/acl_table.hpp"
+#include "cluster/security/acl_words.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
@@ -774,6 +775,8 @@ class restore_command {
     const auto known = admin_.describe_access().value_or(wire::access_description{});
     auto rules = state_.access.rules;
     std::erase_if(rules, [&](const auto& rule) { return has(known.rules, rule); });
+    if (auto done = keep_missing_groups(); !done)
+      return done;
     // The caller may be an administrator by an ACL or by a rule. So the ACLs are set before the
     // rules, and those that were refused are tried again after them.
     unset_acls_ = state_.access.acls;
@@ -802,6 +805,22 @@ class restore_command {
         tokens_.push_back(token);
     tell_of_principals();
     return add_quotas(known);
+  }
+
+  // The choice goes before the ACLs, because a DENY for a group fixes it.
+  tried<> keep_missing_groups() {
+    if (std::ranges::none_of(state_.access.acls, cluster::denies_group))
+      return {};
+    const auto done = admin_.change_access(state_.access.missing_groups);
+    if (done)
+      return {};
+    const auto why =
+        "the saved choice for tokens without groups (auth.issuer.missing_groups) was not set: " +
+        to_text(done.error());
+    if (done.error().code != errc::unsupported && done.error().code != errc::invalid_request)
+      return gives_up(exit_code_of(done.error()), why);
+    shared_.notice(why);
+    return {};
   }
 
   // The first ACL for a subject or group stands for all of them, because the cause is the same.
@@ -887,7 +906,7 @@ class restore_command {
                                                   " " + rule.rights,
                                               joined(rule.topics, ","), "--cluster"));
     for (const auto& acl : unset_acls_)
-      commands.push_back("lnc acl add " + acl_arguments(acl, "--cluster"));
+      commands.push_back("lnc acl add " + cluster::acl_arguments(acl, "--cluster"));
     for (const auto& each : tokens_)
       commands.push_back(each.password_256 != 0 || each.password_512 != 0
                              ? runtime::lnc_command("user set", each.name)

@@ -17,10 +17,10 @@
 #include "client/cli/input/option_checks.hpp"
 #include "client/cli/input/plain_file.hpp"
 #include "client/cli/input/units.hpp"
-#include "client/cli/output/acl_text.hpp"
 #include "client/cli/output/losses.hpp"
 #include "cluster/security/access.hpp"
 #include "cluster/security/acl_table.hpp"
+#include "cluster/security/acl_words.hpp"
 #include "cluster/security/credentials.hpp"
 #include "cluster/security/rights.hpp"
 #include "runtime/clock.hpp"
@@ -317,6 +317,7 @@ struct rule_words {
   std::string topic;
   bool of_group = false;
   std::string host;
+  std::vector<std::string> member_of;
 };
 
 // The rules that are asked about. None: told, and `end` says how.
@@ -443,7 +444,7 @@ exit_code remove_stored(context& shared, const std::string& identity, bool has_r
     shared.notice("the ACLs that deny something to " + identity + " stay: see lnc acl delete");
   for (const auto batch : wire::in_batches(*acls)) {
     for (const auto& each : batch)
-      warn_of_loss(shared, "the ACL " + acl_arguments(each));
+      warn_of_loss(shared, "the ACL " + cluster::acl_arguments(each));
     const auto end = change_kept(shared, wire::removed_acls{{batch.begin(), batch.end()}});
     if (end != exit_code::done)
       return end;
@@ -481,30 +482,6 @@ exit_code remove_rules(context& shared, const rule_words& words) {
       });
 }
 
-// Returns the ACLs that together stand for a right of the rules.
-std::vector<cluster::needed_right> acls_for(cluster::right wanted, const rule_words& words) {
-  namespace rights = cluster::rights;
-  switch (wanted) {
-  case cluster::right::produce:
-    return {rights::write_topic};
-  case cluster::right::consume:
-    return {rights::read_topic};
-  case cluster::right::group:
-    return {rights::read_group};
-  case cluster::right::create:
-    return {rights::create_topic};
-  case cluster::right::describe:
-    return {words.of_group ? rights::describe_group : rights::describe_topic};
-  case cluster::right::admin:
-    break;
-  }
-  if (words.of_group)
-    return {rights::manage_group, rights::delete_group};
-  if (words.topic == "*")
-    return {rights::alter_cluster, rights::alter_cluster_configs};
-  return {rights::alter_topic, rights::alter_topic_configs, rights::delete_topic};
-}
-
 // What rules and ACLs say about somebody.
 exit_code check_rules(context& shared, const rule_words& words) {
   const auto rights = cluster::parse_rights(words.rights);
@@ -512,6 +489,14 @@ exit_code check_rules(context& shared, const rule_words& words) {
     return shared.wrong_usage("'" + words.rights +
                               "' is not a list of permissions: use produce, consume, group, "
                               "create, describe, admin or all");
+  std::vector<std::string> who;
+  for (const auto& each : words.member_of)
+    who.push_back(each.starts_with("Group:") ? *cluster::identity_of(each)
+                                             : wire::group_identity(each));
+  if (words.cluster)
+    if (const auto printed = print_decision(
+            shared, {words.identity, who, words.host, words.rights, words.topic, words.of_group}))
+      return *printed;
   auto end = exit_code::done;
   const auto table = rules_of(shared, words, end);
   if (!table)
@@ -523,14 +508,14 @@ exit_code check_rules(context& shared, const rule_words& words) {
       return shared.give_up(stored.error());
     (void)acls.add(*stored); // The server has the same bounds.
   }
-  const std::vector<std::string> who{words.identity};
+  who.push_back(words.identity);
   bool allowed = true;
   for (const auto each : every_right) {
     if ((*rights & static_cast<std::uint8_t>(each)) == 0)
       continue;
     const bool by_rule = each == cluster::right::describe ? table->allow_any(who, words.topic)
                                                           : table->allow(who, each, words.topic);
-    for (const auto& needed : acls_for(each, words)) {
+    for (const auto& needed : cluster::operations_of_right(each, words.topic, words.of_group)) {
       const bool of_cluster = needed.resource == wire::acl_resource::cluster;
       const auto verdict = acls.judge({who, words.host}, needed.operation, needed.resource,
                                       of_cluster ? wire::acl_cluster_name : words.topic);
@@ -656,6 +641,11 @@ void add_acl(CLI::App& app, context& shared) {
       ->add_option("--host", words->host,
                    "address of the client; default: any address that an ACL denies")
       ->type_name("ADDRESS");
+  check
+      ->add_option("--member-of", words->member_of,
+                   "group of the user, such as sso:ops; default: those of its latest client")
+      ->allow_extra_args(false)
+      ->type_name("GROUP");
   add_acl_changes(*acl, shared);
 }
 

@@ -8,9 +8,11 @@
 #include <nlohmann/json.hpp>
 
 #include "client/admin/admin.hpp"
+#include "client/admin/clients.hpp"
 #include "client/cli/input/units.hpp"
-#include "client/cli/output/acl_text.hpp"
 #include "client/cli/output/acl_warning.hpp"
+#include "cluster/security/acl_words.hpp"
+#include "wire/json_layout.hpp"
 
 namespace lance::client::cli {
 
@@ -54,7 +56,8 @@ exit_code change_acl(context& shared, const acl_options& options, bool add) {
   const auto done = add ? cluster.change_access(wire::added_acls{{entry}})
                         : cluster.change_access(wire::removed_acls{{entry}});
   if (done && add)
-    for (const auto& warning : {warning_of(entry), warning_of_principal(cluster, entry)})
+    for (const auto& warning : {warning_of(entry), warning_of_principal(cluster, entry),
+                                warning_of_group_denial(cluster, entry)})
       if (!warning.empty())
         shared.complain(printable_in_line("warning: " + warning));
   return done ? exit_code::done : shared.give_up(done.error());
@@ -87,11 +90,62 @@ void add_acl_change(CLI::App& acl, context& shared, const char* name, const char
   });
 }
 
+outcome<wire::access_decision> ask_decision(admin& servers, const wire::access_check& asked) {
+  const auto payload = wire::to_json(asked);
+  return servers.ask(
+      {wire::command::describe_access, as_bytes(payload), wire::command::topic_response},
+      wire::reply_from_json<wire::access_decision>);
+}
+
+void explain_decision(context& shared, const wire::access_decision& decision) {
+  if (decision.cause == "groups_unknown")
+    shared.notice(
+        "the token does not tell its groups, so each DENY for its issuer's groups applies: "
+        "check the issuer's scopes, groups_claim and groups_separator");
+  else
+    shared.notice(printable_in_line("cause: " + decision.cause));
+  for (const auto& each : decision.acls)
+    shared.notice(printable_in_line("ACL " + cluster::acl_arguments(each)));
+}
+
 } // namespace
 
 void add_acl_changes(CLI::App& acl, context& shared) {
   add_acl_change(acl, shared, "add", "add an ACL to the cluster", true);
   add_acl_change(acl, shared, "delete", "delete an ACL from the cluster", false);
+}
+
+std::optional<exit_code> print_decision(context& shared, wire::access_check asked) {
+  admin servers{shared.brief()};
+  auto decision = ask_decision(servers, asked);
+  if (decision && decision->has_groups && asked.groups.empty()) {
+    const auto latest = latest_client_of(servers, asked.identity, asked.address);
+    if (!latest)
+      return shared.give_up(latest.error());
+    if (const auto& seen = *latest) {
+      asked.groups = seen->groups;
+      std::string names;
+      for (const auto& each : asked.groups)
+        names += ' ' + each;
+      shared.notice(printable_in_line("groups of the user's latest client, at " +
+                                      seen->key.address + ":" + (names.empty() ? " none" : names)));
+      decision = ask_decision(servers, asked);
+    } else {
+      shared.complain("warning: no recent client of this user is known, so its groups are not "
+                      "counted: name them with --member-of");
+    }
+  }
+  if (!decision)
+    return shared.give_up(decision.error());
+  if (decision->cause.empty())
+    return std::nullopt;
+  shared.answer(nlohmann::ordered_json{{"allowed", decision->allowed},
+                                       {"cause", decision->cause},
+                                       {"acls", wire::json_writer::value_of(decision->acls)},
+                                       {"groups", asked.groups}},
+                decision->allowed ? "allowed" : "denied");
+  explain_decision(shared, *decision);
+  return decision->allowed ? exit_code::done : exit_code::refused;
 }
 
 exit_code list_acls(context& shared) {
@@ -104,7 +158,7 @@ exit_code list_acls(context& shared) {
         {"resource", to_text(each.resource)},    {"name", each.name},
         {"pattern", to_text(each.pattern)},      {"host", each.host},
         {"permission", to_text(each.permission)}};
-    shared.answer(line, printable_in_line(acl_arguments(each)));
+    shared.answer(line, printable_in_line(cluster::acl_arguments(each)));
   }
   return exit_code::done;
 }

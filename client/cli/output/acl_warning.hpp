@@ -18,6 +18,10 @@ namespace lance::client::cli {
 /// or an empty text. The function may connect to the server.
 [[nodiscard]] std::string warning_of_principal(admin& server, const wire::acl& entry);
 
+/// Returns the warning for a DENY of a group that has no issuer, or that applies to connected
+/// users, or an empty text. The function blocks while it asks the nodes.
+[[nodiscard]] std::string warning_of_group_denial(admin& server, const wire::acl& entry);
+
 /// Returns the notice that a restored ACL for a subject or group counts, which it may not have done
 /// in the saved cluster. The text is empty for other principals.
 [[nodiscard]] std::string notice_of_restored_principal(const wire::acl& entry);

@@ -1,7 +1,7 @@
 // The console orders lists, measures partitions and explains rights without a node.
 #include <catch2/catch.hpp>
 
-#include "actors/console/access_explanation.hpp"
+#include "actors/auth/access_explanation.hpp"
 #include "actors/console/list_order.hpp"
 #include "actors/console/partition_rates.hpp"
 

@@ -35,7 +35,8 @@ import { denialLink, keyOf } from "./clients.js";
  *   name: string, pattern: string, host: string}} Acl
  * @typedef {{action: string, operation: string, allowed: boolean, cause: string, acls: Acl[],
  *   rules: Rule[], commands: string[]}} Verdict
- * @typedef {{identity: string, login_problem: string | null, actions: Verdict[]}} Check
+ * @typedef {{identity: string, login_problem: string | null, groups: string[],
+ *   groups_note: string | null, actions: Verdict[]}} Check
  */
 
 const REFRESH_MS = 30_000;
@@ -55,6 +56,12 @@ const CAUSES = {
   any_client: "Every authenticated client may do this while no ACL is stored.",
   other_host: "An ACL allows this, but only from another address:",
   not_granted: "No rule or ACL allows this.",
+  no_authorizer: "This node has no authorizer, so every client may do everything.",
+  super_user: "The user is in auth.super_users, so no ACL limits it.",
+  no_acl: "No ACL applies to the resource, and auth.allow_if_no_acl is set.",
+  groups_unknown:
+    "The token does not tell its groups, so each DENY for its issuer's groups applies. " +
+    "Check the issuer's scopes, groups_claim and groups_separator.",
 };
 
 /** @param {Acl} acl */
@@ -80,6 +87,8 @@ function verdicts({ identity, address, resource, target }) {
   const answer = poll("access/check", { identity, address, resource, name: target });
   return loaded(answer, (check) => [
     check.login_problem && notice("bad", `${check.login_problem}.`),
+    check.groups_note && notice("plain", `${check.groups_note}.`),
+    check.groups.length > 0 && h("p", {}, `Groups: ${check.groups.join(" ")}`),
     !address &&
       check.actions.some((each) => each.acls.some((acl) => acl.host !== "*")) &&
       notice("warn", "Without an address, each DENY of a host counts, and no ALLOW of a host."),

@@ -32,7 +32,7 @@ import { filter, pager, paging, table } from "../lib/table.js";
  *   library: string, version: string, nodes: number[], connections: number, last_ms: number,
  *   requests_per_s: number, writes: Traffic, reads: Traffic, throttled?: Occurrences,
  *   last_error?: Occurrences & {code: string, request: string, name: string, message: string,
- *   resource: string, operation: string}}} Client
+ *   resource: string, operation: string, acl?: string}, groups?: string[]}} Client
  * @typedef {Occurrences & {address: string, user: string, client_id: string, reason: string,
  *   message: string}} Refusal
  * @typedef {{now_ms: number, total: number, own_only: boolean, command: string,
@@ -81,6 +81,7 @@ function trouble(client, nowMs) {
     error &&
       twoLines(badge(isRecent(error) ? "bad" : "plain", error.code), [
         [`${error.request} ${error.name}`.trim(), error.message].filter(Boolean).join(": "),
+        error.acl && h("div", {}, h("code", {}, error.acl)),
         h("div", {}, when(error)),
         denialLink(client),
       ]),
@@ -107,8 +108,9 @@ export function keyOf({ client_id, address, identity, protocol, tls, library, ve
  * Leads from a denial to the rights of the client on the resource that was denied.
  * @param {Client} client
  */
-export function denialLink({ identity, address, last_error: error }) {
+export function denialLink({ identity: user, groups = [], address, last_error: error }) {
   if (!error?.operation || !may("describe_access")) return null;
+  const identity = [user, ...groups].join(" ");
   const question = { identity, address, resource: error.resource, target: error.name };
   return link("access", question, "Why is it denied?");
 }
@@ -125,7 +127,8 @@ function clientTable({ clients, now_ms, outliers }) {
     ["Client", title, undefined, "client_id"],
     [
       "User",
-      (client) => twoLines(client.identity, client.tls ? "TLS" : "plaintext"),
+      ({ identity, tls, groups = [] }) =>
+        twoLines(identity, [tls ? "TLS" : "plaintext", ...groups].join(", ")),
       undefined,
       "identity",
     ],

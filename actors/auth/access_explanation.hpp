@@ -8,8 +8,9 @@
 #include <vector>
 
 #include "actors/auth/authorizer.hpp"
+#include "wire/access_check.hpp"
 
-namespace lance::actors::console {
+namespace lance::actors {
 
 enum class access_cause : std::uint8_t {
   no_authentication, ///< auth.enabled is false.
@@ -21,10 +22,15 @@ enum class access_cause : std::uint8_t {
   any_client, ///< Every authenticated client has the right while no ACL is stored.
   other_host, ///< An ACL would allow the operation from another address.
   not_granted,
+  no_authorizer, ///< auth.authorizer is `none`.
+  super_user,
+  no_acl,         ///< auth.allow_if_no_acl opens the resource.
+  groups_unknown, ///< A DENY for a group applies, because the token does not tell its groups.
 };
-[[nodiscard]] constexpr std::array<std::string_view, 9> words_of(access_cause) noexcept {
-  return {"no_authentication", "not_known_yet", "denied_by_acl", "granted",    "no_rules",
-          "write_only",        "any_client",    "other_host",    "not_granted"};
+[[nodiscard]] constexpr std::array<std::string_view, 13> words_of(access_cause) noexcept {
+  return {"no_authentication", "not_known_yet", "denied_by_acl", "granted",     "no_rules",
+          "write_only",        "any_client",    "other_host",    "not_granted", "no_authorizer",
+          "super_user",        "no_acl",        "groups_unknown"};
 }
 
 struct access_explanation {
@@ -42,4 +48,8 @@ struct access_explanation {
                                                 const cluster::needed_right& right,
                                                 std::string_view name);
 
-} // namespace lance::actors::console
+/// Answers `lnc acl check`. Errors: those of cluster::parse_rights().
+[[nodiscard]] result<wire::access_decision> decide_access(const access_book& book,
+                                                          const wire::access_check& asked);
+
+} // namespace lance::actors

@@ -1,8 +1,11 @@
-#include "actors/console/access_explanation.hpp"
+#include "actors/auth/access_explanation.hpp"
 
 #include <algorithm>
 
-namespace lance::actors::console {
+#include "actors/auth/issuer_groups.hpp"
+#include "cluster/security/acl_words.hpp"
+
+namespace lance::actors {
 
 namespace {
 
@@ -25,8 +28,10 @@ access_book book_that_allows_nothing() {
   return book;
 }
 
-bool acl_decides(const access_question& asked, const wire::acl& entry) {
+bool acl_decides(const access_book& real, const access_question& asked, const wire::acl& entry) {
   auto book = book_that_allows_nothing();
+  book.decides_as = real.decides_as;
+  book.issuer_prefixes = real.issuer_prefixes;
   if (!book.acls.add({&entry, 1}))
     return false;
   const authorizer alone{book, asked.who};
@@ -45,12 +50,13 @@ std::vector<wire::acl> deciding_acls(const access_book& book, const access_quest
     if (found.size() == access_explanation::entries_max)
       break;
     const auto identity = cluster::identity_of(each.principal);
-    if (!identity || (*identity != "*" && !asked.may_concern(*identity)))
+    if (!identity ||
+        (*identity != "*" && !cluster::denies_group(each) && !asked.may_concern(*identity)))
       continue;
     auto tried = each;
     if (from_any_host)
       tried.host = wire::acl_wildcard;
-    if (acl_decides(asked, tried))
+    if (acl_decides(book, asked, tried))
       found.push_back(each);
   }
   return found;
@@ -84,10 +90,17 @@ access_explanation explain_access(const access_book& book, const caller& who,
   const bool allowed = judge.has(right, name);
   if (!book.enabled)
     return {allowed, no_authentication};
+  if (judge.is_unlimited())
+    return {allowed, book.allows_everything() ? no_authorizer : super_user};
   if (!judge.can_decide())
     return {allowed, not_known_yet};
-  if (judge.is_denied(right, name))
-    return {allowed, denied_by_acl, deciding_acls(book, asked, wire::acl_permission::deny)};
+  if (judge.is_denied(right, name)) {
+    auto as_told = who;
+    std::erase_if(as_told.identities, wire::is_unknown_groups);
+    return {allowed,
+            authorizer{book, as_told}.is_denied(right, name) ? denied_by_acl : groups_unknown,
+            deciding_acls(book, asked, wire::acl_permission::deny)};
+  }
   if (!allowed) {
     auto elsewhere = deciding_acls(book, asked, wire::acl_permission::allow, true);
     const auto cause = elsewhere.empty() ? not_granted : other_host;
@@ -97,6 +110,8 @@ access_explanation explain_access(const access_book& book, const caller& who,
     return {allowed, write_only};
   if (!book.rules)
     return {allowed, no_rules};
+  if (judge.is_open(right, name))
+    return {allowed, no_acl};
   access_explanation made{allowed, granted, deciding_acls(book, asked, wire::acl_permission::allow),
                           granting_rules(*book.rules, asked)};
   if (made.acls.empty() && made.rules.empty())
@@ -104,4 +119,33 @@ access_explanation explain_access(const access_book& book, const caller& who,
   return made;
 }
 
-} // namespace lance::actors::console
+result<wire::access_decision> decide_access(const access_book& book,
+                                            const wire::access_check& asked) {
+  const auto wanted = cluster::parse_rights(asked.rights);
+  if (!wanted)
+    return tl::unexpected{wanted.error()};
+  caller who{asked.groups, false, asked.address};
+  if (asked.identity != cluster::anonymous_identity)
+    who.identities.push_back(asked.identity);
+  const auto explain = [&](const cluster::needed_right& needed) {
+    auto own = explain_access(book, who, needed, asked.name);
+    const bool creates = needed == cluster::rights::create_topic;
+    if (own.allowed || (!creates && needed != cluster::rights::delete_topic))
+      return own;
+    auto on_cluster = explain_access(
+        book, who, creates ? cluster::rights::create_any_topic : cluster::rights::delete_any_topic,
+        {});
+    return on_cluster.allowed ? on_cluster : own;
+  };
+  access_explanation found{.allowed = true};
+  for (unsigned bit = 1; bit <= *wanted; bit <<= 1U)
+    if ((*wanted & bit) != 0)
+      for (const auto& needed : cluster::operations_of_right(static_cast<cluster::right>(bit),
+                                                             asked.name, asked.of_group))
+        if (found.allowed)
+          found = explain(needed);
+  return wire::access_decision{found.allowed, std::string{wire::to_text(found.cause)},
+                               std::move(found.acls), may_have_groups(book, asked.identity)};
+}
+
+} // namespace lance::actors
