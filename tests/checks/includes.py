@@ -39,6 +39,8 @@ MORE = {"actors/tees/*": ["client/"],  # a tee is a client of other clusters, an
         "actors/health/key_sampler.*": ["client/"],
         "actors/groups/lag_*": ["client/"],  # asks its own node as a client, too
         "client/cli/apply/*": ["cluster/security/"],
+        "client/cli/backup/restore.cpp": ["cluster/security/"],
+        "client/cli/commands/acls.cpp": ["cluster/security/"],
         "client/cli/*inspect*": ["storage/"],
         "client/cli/commands/access_files.*": ["cluster/", "storage/"],
         "client/cli/*/cluster_*": ["cluster/health/"],  # judges for servers that do not

@@ -28,6 +28,7 @@ struct listed_source final : source_cluster {
   std::vector<wire::acl> entries;
   call_result<std::vector<grant>> rules;
   std::function<void()> during_response;
+  std::optional<wire::missing_groups_policy> choice;
   std::int64_t start = 0;
 
   call_result<source_catalog> catalog(std::span<const std::string>) override { return listed; }
@@ -42,6 +43,9 @@ struct listed_source final : source_cluster {
     return response;
   }
   call_result<std::vector<grant>> grants() override { return rules; }
+  [[nodiscard]] std::optional<wire::missing_groups_policy> missing_groups() const override {
+    return choice;
+  }
   default_access access_without_acls() override { unexpected_call(); }
   call_results<std::uint64_t> sizes(std::span<const std::string>) override { unexpected_call(); }
   call_results<std::int64_t> offsets(std::span<const source_partition> partitions, source_position,
@@ -87,6 +91,7 @@ struct table_target final : target_cluster {
   std::vector<wire::mirror_update> updates;
   std::set<grant> stored;
   bool refuses_acls = false;
+  std::optional<wire::missing_groups_policy> choice_before_grants;
   std::optional<mirror_tables> stale;
 
   void keep(const mirror_entry& entry) { REQUIRE(now.table.apply(entry)); }
@@ -118,6 +123,11 @@ struct table_target final : target_cluster {
   }
   call_result<std::vector<grant>> grants() override {
     return std::vector<grant>{stored.begin(), stored.end()};
+  }
+  call_result<> adopt_missing_groups(const wire::missing_groups_policy& policy) override {
+    if (stored.empty())
+      choice_before_grants = policy;
+    return {};
   }
   call_result<> change_grants(std::span<const grant> added,
                               std::span<const grant> removed) override {
@@ -396,6 +406,15 @@ TEST_CASE("catalog_task: a LANCE's rules are copied from level 6 on, but make no
   the.source.rules = tl::unexpected{wire::mirror_error{mirror_cause::refused_by_source, "no LWP"}};
   CHECK(the.round().error.is_set());
   CHECK(the.target.stored == copied);
+}
+
+TEST_CASE("catalog_task: the source's choice for missing groups arrives before its ACLs") {
+  catalog_story the;
+  the.source.entries = {reader_of("orders")};
+  the.source.choice = wire::missing_groups_policy{true, {"sso:"}};
+  the.round();
+  CHECK_FALSE(the.target.stored.empty());
+  CHECK(the.target.choice_before_grants == the.source.choice);
 }
 
 TEST_CASE("catalog_task: a copy that begins after its source gets a blocking note") {

@@ -49,6 +49,7 @@ class Authorizers(harness.Test):
             for topic in ("orders", "payroll"):
                 self.gives(0, first, "topic", "create", topic)
             self.gives(0, first, "acl", "add", "User:root", "all", "topic", "payroll", "--deny")
+            cluster.barrier()
             for node in cluster.nodes.values():
                 produce = (node, "produce", "--data", "x", "--topic")
                 self.gives(0, *produce, "orders")
