@@ -30,6 +30,7 @@ PARTS = {
     "clients": ["kafka", "kafka --nodes 3 --secure"],
     "scenes": ["kafka --scene", "kafka --interrupted"],
     "loads": ["bench --only loads --check"],
+    "start": ["bench --only start --check"],
     "racks": ["kafka --racks"],
     "differences": ["kafka --differences"],
     "suites": ["kafka --suite kgo", "kafka --suite librdkafka", "kafka --suite kafka-python"],
