@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "actors/doctor/doctor.hpp"
+#include "actors/kafka/topic_defaults.hpp"
 #include "actors/node/bucket_restore.hpp"
 #include "actors/node/choice.hpp"
 #include "actors/node/dev_cluster.hpp"
@@ -43,6 +44,8 @@ namespace runtime = lance::runtime;
 
 struct arguments {
   std::string file;
+  std::string kafka_file;
+  bool kafka_environment = false;
   std::string gen_config;
   bool print_config = false;
   bool check = false;
@@ -134,6 +137,17 @@ int write_defaults(const std::string& path) {
   return written ? 0 : exit_failed;
 }
 
+loaded load_configuration(const arguments& given) {
+  auto from = lance::config::load({given.file, lance::config::process_environment(), given.flags,
+                                   lance::config::process_host(), given.kafka_file,
+                                   given.kafka_environment});
+  // The loader does not know the settings of topics.
+  const auto flaw = lance::actors::kafka::flaw_of_topic_defaults(from.values.kafka.topic_settings);
+  if (!flaw.empty())
+    from.errors.push_back(from.placed("kafka.topic_settings") + ": " + flaw);
+  return from;
+}
+
 /// Waits for signals until one of them ends the process. Its exit code.
 int serve(lance::actors::server& server, const arguments& given, const loaded& from,
           const sigset_t& wanted, temporary_node* temporary) {
@@ -162,8 +176,7 @@ int serve(lance::actors::server& server, const arguments& given, const loaded& f
       continue;
     }
     if (signal == SIGHUP) {
-      const auto again = lance::config::load({given.file, lance::config::process_environment(),
-                                              given.flags, lance::config::process_host()});
+      const auto again = load_configuration(given);
       if (again.ok())
         configure_log(again);
       server.refresh(true);
@@ -257,8 +270,7 @@ int run(const arguments& given, temporary_node* temporary = nullptr) {
     }
     return write_defaults(given.gen_config);
   }
-  const auto from = lance::config::load({given.file, lance::config::process_environment(),
-                                         given.flags, lance::config::process_host()});
+  const auto from = load_configuration(given);
   if (given.doctor)
     return lance::actors::doctor::run_doctor(from, *given.doctor, std::cout, std::cerr);
   for (const auto& notice : from.notices)
@@ -309,6 +321,11 @@ int run(const arguments& given, temporary_node* temporary = nullptr) {
 }
 
 int run_dev(arguments given) {
+  if (given.kafka_environment || !given.kafka_file.empty()) {
+    std::cerr << "lance: dev chooses its own ports and directory: use Kafka's configuration "
+                 "without dev\n";
+    return exit_usage;
+  }
   if (given.dev_nodes > lance::config::peers_max || given.dev_nodes == 0) {
     std::cerr << "lance: dev -n takes 1 to " << lance::config::peers_max << " nodes\n";
     return exit_usage;
@@ -367,6 +384,11 @@ int main(int count, char** values) {
   CLI::App app{"LANCE: a log broker. Takes, keeps and serves records over LWP.", "lance"};
   app.set_version_flag("-V,--version", "lance " LANCE_VERSION);
   app.add_option("-c,--config", given.file, "TOML file; without it the built-in defaults hold");
+  app.add_option("--kafka-config", given.kafka_file,
+                 "Kafka's server.properties; flags and LANCE_* variables override it")
+      ->check(CLI::ExistingFile);
+  app.add_flag("--kafka-env", given.kafka_environment,
+               "read the KAFKA_* variables of Kafka's images; without any, serve 0.0.0.0:9092");
   app.add_flag(
       "--print-config", given.print_config,
       "print the effective values with their origin, and the settings chosen for this machine");

@@ -56,6 +56,9 @@ struct kafka_section {
   bool raise_replicas = true;                ///< A new topic with two replicas gets three.
   std::int64_t idle_timeout_ms = -1; ///< With -1, the version that made the cluster decides.
   std::uint64_t transaction_timeout_max_s = 3600; ///< Flink's sink asks for an hour.
+  std::uint64_t replicas = 0;                     ///< 0: the cluster's default.
+  std::string topic_settings{}; ///< Such as "cleanup.policy=compact; segment.ms=60000".
+  bool delete_topics = true;
 };
 
 struct http_section {

@@ -143,6 +143,17 @@ constexpr key key_table[] = {
      [](config& c) -> field { return &c.kafka.retention_s; },
      "Age at which segments are deleted, for topics that Kafka's clients create without "
      "retention.ms; 0: never."},
+    {"kafka", "topic_settings", kind::text,
+     [](config& c) -> field { return &c.kafka.topic_settings; },
+     "Settings that a topic gets if Kafka's clients create it without them, such as "
+     "cleanup.policy=compact; segment.ms=60000."},
+    {"kafka", "delete_topics", kind::boolean,
+     [](config& c) -> field { return &c.kafka.delete_topics; },
+     "Let Kafka's clients delete topics; this key does not limit lnc and the console."},
+    {"kafka", "replicas", kind::integer, [](config& c) -> field { return &c.kafka.replicas; },
+     "Replication factor of topics that Kafka's clients create without one; 0: three, or all nodes "
+     "of a smaller cluster.",
+     0, 9},
     {"kafka", "raise_replicas", kind::boolean,
      [](config& c) -> field { return &c.kafka.raise_replicas; },
      "Give three replicas to a topic that Kafka's clients create with two, where there are three "

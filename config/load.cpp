@@ -4,6 +4,7 @@
 #include <array>
 #include <climits>
 #include <filesystem>
+#include <iterator>
 #include <optional>
 
 #include <unistd.h>
@@ -12,6 +13,9 @@
 
 #include "config/issuer_tables.hpp"
 #include "config/judge.hpp"
+#include "config/kafka/image_variables.hpp"
+#include "config/kafka/log_directory.hpp"
+#include "config/kafka/translation.hpp"
 #include "config/keys.hpp"
 #include "config/listener_tables.hpp"
 #include "config/peers.hpp"
@@ -105,6 +109,20 @@ class loader {
  public:
   explicit loader(const load_request& request) : around_{home_of(request.environment), is_there} {
     answer_.origins.resize(keys().size());
+  }
+
+  /// Applies the sources that override the file, and validates the result.
+  loaded complete(const load_request& request) {
+    const bool translated =
+        (request.kafka_file.empty() && !request.kafka_environment) || translate_kafka(request);
+    if (auto unread = kafka::unread_variables_notice(request);
+        !request.kafka_environment && !unread.empty())
+      answer_.notices.push_back(std::move(unread));
+    environment(request.environment);
+    flags(request.flags);
+    host(request.host);
+    // An incomplete translation would add misleading errors about keys that no operator has set.
+    return translated ? finish() : std::move(answer_);
   }
 
   void file(std::string_view saved, const std::string& name) {
@@ -216,6 +234,33 @@ class loader {
   }
 
  private:
+  bool translate_kafka(const load_request& request) {
+    loader own{request};
+    own.answer_ = answer_;
+    own.environment(request.environment);
+    own.flags(request.flags);
+    auto made = kafka::translate(request, own.answer_);
+    for (const auto& [path, text, from] : made.keys) {
+      const auto index = find_key(path);
+      LANCE_CHECK(index.has_value());
+      // An overridden value may be out of range. A store is set anyway, so that its override drops
+      // the inline PEM.
+      if (own.answer_.origins[*index].from < source::kafka || path.starts_with("tls."))
+        set(*index, text, from, true);
+    }
+    if (made.peer_secrets != store_secrets{})
+      answer_.values.tls.secrets = made.peer_secrets;
+    for (auto& each : made.listeners)
+      if (const auto table = "listener." + each.name; answer_.listener_origins.contains(table))
+        error(answer_.placed(table) + " is also in Kafka's listeners: remove one of the two");
+      else
+        answer_.values.listeners.push_back(std::move(each));
+    answer_.listener_origins.merge(made.listener_origins);
+    std::ranges::copy(made.settings.notices, std::back_inserter(answer_.notices));
+    std::ranges::copy(made.settings.errors, std::back_inserter(answer_.errors));
+    return made.settings.errors.empty();
+  }
+
   static bool known_section(std::string_view name) {
     const auto all = sections();
     return std::any_of(all.begin(), all.end(),
@@ -319,6 +364,7 @@ std::string origin::place() const {
   case source::file:
     return name + ':' + std::to_string(line);
   case source::host:
+  case source::kafka:
   case source::environment:
   case source::flag:
     break;
@@ -344,19 +390,18 @@ loaded load(const load_request& request) {
       loader.error(request.file + ": cannot be read: " +
                    text.error().substr(request.file.size() + 2)); // behind the path
   }
-  loader.environment(request.environment);
-  loader.flags(request.flags);
-  loader.host(request.host);
-  return loader.finish();
+  auto result = loader.complete(request);
+  if (const auto& path = result.values.node.data_dir; kafka::is_log_directory(path))
+    result.errors.push_back(result.placed("node.data_dir") + " = " + in_quotes(path) +
+                            " holds Kafka's data, which LANCE cannot read and has not changed: use "
+                            "an empty directory or volume, and copy the topics with lnc mirror");
+  return result;
 }
 
 loaded load_text(std::string_view toml, const std::string& name, const load_request& rest) {
   loader loader{rest};
   loader.file(toml, name);
-  loader.environment(rest.environment);
-  loader.flags(rest.flags);
-  loader.host(rest.host);
-  return loader.finish();
+  return loader.complete(rest);
 }
 
 std::vector<std::pair<std::string, std::string>> process_environment() {

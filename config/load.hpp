@@ -12,7 +12,7 @@
 
 namespace lance::config {
 
-enum class source : std::uint8_t { preset, host, file, environment, flag };
+enum class source : std::uint8_t { preset, host, file, kafka, environment, flag };
 
 /// Where a value came from.
 struct origin {
@@ -26,14 +26,17 @@ struct origin {
 
 struct load_request {
   std::string file; ///< path of a TOML file; empty: none
-  /// All variables of the process, "NAME", "value"; those that do not begin with LANCE_ are
-  /// skipped.
+  /// All variables of the process, "NAME", "value".
   std::vector<std::pair<std::string, std::string>> environment;
   /// Path of the key ("node.id") and text of each flag that was given; key::flag names them.
   std::vector<std::pair<std::string, std::string>> flags;
   /// The machine's name, by which a node of a cluster knows its number when nothing else says it;
   /// see number_by_host(). Empty: not looked at.
   std::string host = {};
+  /// Kafka's server.properties, and whether its images' variables count. Their translation
+  /// overrides `file`, and LANCE_* and the flags override it.
+  std::string kafka_file = {};
+  bool kafka_environment = false;
 };
 
 /// The answer: the values, and everything there is to say about them.

@@ -21,6 +21,8 @@ class jaas_tokens {
     return rest_.empty();
   }
 
+  [[nodiscard]] std::size_t remaining_bytes() const { return rest_.size(); }
+
   bool take(char symbol) {
     if (at_end() || rest_.front() != symbol)
       return false;
@@ -95,10 +97,7 @@ bool is_jaas_flag(std::string word) {
   return word == "required" || word == "requisite" || word == "sufficient" || word == "optional";
 }
 
-} // namespace
-
-std::optional<jaas_config> parse_jaas_config(std::string_view text) {
-  jaas_tokens tokens{text};
+std::optional<jaas_config> take_login_module(jaas_tokens& tokens) {
   jaas_config config{tokens.take_text().value_or(""), {}};
   if (config.login_module.empty() || !is_jaas_flag(tokens.take_text().value_or("")))
     return std::nullopt;
@@ -111,9 +110,41 @@ std::optional<jaas_config> parse_jaas_config(std::string_view text) {
       return std::nullopt;
     config.options[*name] = *std::move(value);
   }
-  if (!tokens.at_end())
-    return std::nullopt;
   return config;
+}
+
+bool take_jaas_section(jaas_tokens& tokens, jaas_sections& to) {
+  const auto name = tokens.take_text();
+  if (!name || to.contains(*name) || !tokens.take('{'))
+    return false;
+  auto& modules = to[*name];
+  while (!tokens.take('}')) {
+    auto next = take_login_module(tokens);
+    if (!next)
+      return false;
+    modules.push_back(*std::move(next));
+  }
+  return tokens.take(';');
+}
+
+} // namespace
+
+std::optional<jaas_config> parse_jaas_config(std::string_view text) {
+  jaas_tokens tokens{text};
+  auto config = take_login_module(tokens);
+  return tokens.at_end() ? std::move(config) : std::nullopt;
+}
+
+tl::expected<jaas_sections, std::size_t> parse_jaas_file(std::string_view text) {
+  text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+  jaas_tokens tokens{text};
+  jaas_sections sections;
+  while (!tokens.at_end())
+    if (!take_jaas_section(tokens, sections)) {
+      text.remove_suffix(tokens.remaining_bytes());
+      return tl::unexpected{static_cast<std::size_t>(std::ranges::count(text, '\n')) + 1};
+    }
+  return sections;
 }
 
 } // namespace lance::runtime

@@ -11,6 +11,7 @@
 #include "actors/doctor/probes.hpp"
 #include "actors/doctor/proc_facts.hpp"
 #include "actors/doctor/report.hpp"
+#include "config/kafka/log_directory.hpp"
 #include "runtime/clock.hpp"
 #include "storage/disk/posix_disk.hpp"
 
@@ -79,7 +80,8 @@ facts gather(const config::loaded& wanted, const std::string& root) {
   known.kernel.missing_uring_operations =
       runtime::missing_uring_operations().value_or(std::vector<std::string>{});
   known.clock = probe_clock();
-  known.disk = probe_disk(values.node.data_dir);
+  const auto& data_dir = values.node.data_dir; // The probe writes, so it avoids Kafka's data.
+  known.disk = probe_disk(config::kafka::is_log_directory(data_dir) ? data_dir + "/.." : data_dir);
   if (known.disk.file_system == "ext4")
     known.disk.fast_commit_device = read_fast_commit_device(root, known.disk.device_number);
   known.governors = read_governors(root, known.chosen.machine);

@@ -5,6 +5,7 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/topic_commands.hpp"
+#include "actors/kafka/topic_defaults.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "runtime/log.hpp"
 #include "wire/topic_names.hpp"
@@ -34,6 +35,8 @@ wire::topic_policy default_policy(request_context& node) {
   wire::topic_policy policy;
   policy.partitions = node.chosen().num_partitions;
   policy.max_age_secs = node.chosen().retention_s;
+  if (node.chosen().replicas != 0)
+    policy.replicas = node.chosen().replicas;
   // A producer that asks for all acknowledgements of a replicated topic means its replicas.
   if (node.view().nodes.list.size() > 1)
     policy.mode = ack_mode::l2;
@@ -114,6 +117,9 @@ topic_outcome<> take_settings(request_context& node, const creatable_topic& topi
                               wire::topic_policy& to) {
   const wire::topic_settings none;
   settings_change change{none, node.chosen().retention_s, runtime::level_of(node.chosen().formats)};
+  for (const auto& [name, value] : split_topic_defaults(node.chosen().topic_settings))
+    if (auto taken = change.apply(config_operation::set, name, value); !taken)
+      return taken;
   for (const auto& each : topic.configs)
     if (each.value) // A null value stands for the default.
       if (auto taken = change.apply(config_operation::set, each.name, each.value); !taken)
@@ -219,6 +225,10 @@ task<> create_one_topic(request_context& node, const creatable_topic& topic, boo
 }
 
 task<> delete_one_topic(request_context& node, delete_topics_response::deletable_topic_result& to) {
+  if (!node.chosen().delete_topics) {
+    to.error_code = number_of(error_code::topic_deletion_disabled);
+    co_return;
+  }
   const auto tables = node.view();
   const auto id = to.name ? tables.topics.find(*to.name)
                           : topic_of(to.topic_id, tables.nodes.cluster, tables.topics);
@@ -286,7 +296,9 @@ task<error_code> create_topic(request_context& node, std::string_view name) {
   if (!check_name(name))
     co_return error_code::invalid_topic;
   wire::topic_change_request creation{std::string{name}, default_policy(node)};
-  const auto created = co_await change_topic(node, command::create_topic_x, std::move(creation));
+  if (const auto taken = take_settings(node, {}, creation.policy); !taken)
+    co_return taken.error().code;
+  const auto created = co_await create_surviving_topic(node, std::move(creation));
   if (created)
     co_return error_code::none;
   const auto code = created.error().code;

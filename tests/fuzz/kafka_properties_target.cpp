@@ -10,6 +10,8 @@ const std::uint64_t allocated_bytes_max = 64 * MiB;
 void one_input(byte_view input) {
   const auto jaas = runtime::parse_jaas_config(as_text(input));
   LANCE_CHECK(!jaas || !jaas->login_module.empty(), input.size());
+  const auto sections = runtime::parse_jaas_file(as_text(input));
+  LANCE_CHECK(sections || sections.error() <= input.size() + 1, input.size());
   const auto read = client::kafka::parse_client_properties(
       as_text(input), [](const std::string& path) -> result<std::string> { return path; });
   if (!read) {
