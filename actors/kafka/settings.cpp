@@ -6,6 +6,7 @@
 
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/topic_commands.hpp"
+#include "actors/kafka/topic_defaults.hpp"
 #include "runtime/released_formats.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/retention_rule.hpp"
@@ -177,10 +178,21 @@ std::vector<setting> settings_of_node(request_context& node) {
   const auto at = node.address_of(node.view().self);
   const std::string host{at.host};
   const bool ip6 = host.find(':') != std::string::npos;
-  return settings_of(broker_facts{chosen.num_partitions, chosen.retention_s, chosen.auto_create,
-                                  static_cast<std::uint32_t>(node.view().nodes.list.size()),
-                                  (ip6 ? "[" + host + "]" : host) + ":" + std::to_string(at.port),
-                                  chosen.group_retention_s(), chosen.node.remote.has_bucket});
+  auto all =
+      settings_of(broker_facts{chosen.num_partitions, chosen.retention_s, chosen.auto_create,
+                               static_cast<std::uint32_t>(node.view().nodes.list.size()),
+                               (ip6 ? "[" + host + "]" : host) + ":" + std::to_string(at.port),
+                               chosen.group_retention_s(), chosen.node.remote.has_bucket});
+  const auto defaults = split_topic_defaults(chosen.topic_settings);
+  for (auto& each : all) {
+    if (each.name == "default.replication.factor" && chosen.replicas != 0)
+      each.value = std::to_string(chosen.replicas);
+    for (const auto& [name, value] : defaults)
+      if (each.name ==
+          (name == "max.message.bytes" ? "message.max.bytes" : "log." + std::string{name}))
+        each.value = value;
+  }
+  return all;
 }
 
 setting shown_retention_rule(const wire::topic_settings& all) {
