@@ -25,10 +25,9 @@ struct issuer_text_key {
 
 constexpr std::array issuer_text_keys{
     issuer_text_key{"url", &issuer_section::url},
-    issuer_text_key{"audience", &issuer_section::audience},
     issuer_text_key{"prefix", &issuer_section::prefix},
     issuer_text_key{"audience_claim", &issuer_section::audience_claim},
-    issuer_text_key{"user_claim", &issuer_section::user_claim},
+    issuer_text_key{"bound_tokens", &issuer_section::bound_tokens},
     issuer_text_key{"groups_claim", &issuer_section::groups_claim},
     issuer_text_key{"groups_separator", &issuer_section::groups_separator},
     issuer_text_key{"missing_groups", &issuer_section::missing_groups},
@@ -37,8 +36,24 @@ constexpr std::array issuer_text_keys{
     issuer_text_key{"jwks_token_file", &issuer_section::jwks_token_file},
     issuer_text_key{"ca", &issuer_section::ca},
     issuer_text_key{"client_id", &issuer_section::client_id},
+    issuer_text_key{"public_client_secret", &issuer_section::public_client_secret},
+    issuer_text_key{"device_client_id", &issuer_section::device_client_id},
+    issuer_text_key{"public_device_client_secret", &issuer_section::public_device_client_secret},
     issuer_text_key{"title", &issuer_section::title},
     issuer_text_key{"scopes", &issuer_section::scopes},
+};
+
+/// Such a key takes one text or a list of texts.
+struct issuer_list_key {
+  std::string_view name;
+  std::vector<std::string> issuer_section::*member;
+};
+
+constexpr std::array issuer_list_keys{
+    issuer_list_key{"audience", &issuer_section::audience},
+    issuer_list_key{"user_claim", &issuer_section::user_claim},
+    issuer_list_key{"token_types", &issuer_section::token_types},
+    issuer_list_key{"users_without_groups", &issuer_section::users_without_groups},
 };
 
 bool is_issuer_prefix(std::string_view prefix) {
@@ -62,6 +77,9 @@ class issuer_reader {
     check_addresses();
     check_names();
     check_groups();
+    check_clients();
+    if (issuer_.bound_tokens != "accept" && issuer_.bound_tokens != "refuse")
+      reject("bound_tokens", R"(must be "accept" or "refuse")");
     return std::move(issuer_);
   }
 
@@ -77,8 +95,12 @@ class issuer_reader {
   void read_key(std::string_view name, const toml::node& value) {
     if (name == "require")
       return read_require(value);
-    if (name == "users_without_groups")
-      return read_exempt_users(value);
+    if (const auto list = std::ranges::find(issuer_list_keys, name, &issuer_list_key::name);
+        list != issuer_list_keys.end())
+      return read_list(*list, value);
+    if (name == "client_secret")
+      return reject(name, "is not a key, because browsers and lnc get the secret without a login: "
+                          "if the client has no rights of its own, write public_client_secret");
     if (name == "parameters")
       return read_parameters(value);
     if (name == "refresh_s") {
@@ -101,7 +123,8 @@ class issuer_reader {
     std::vector<std::string> names{"require", "parameters", "refresh_s"};
     for (const auto& each : issuer_text_keys)
       names.emplace_back(each.name);
-    names.emplace_back("users_without_groups");
+    for (const auto& each : issuer_list_keys)
+      names.emplace_back(each.name);
     const auto near = runtime::nearest(name, names);
     reject(name, near.empty() ? "is not a key; write the keys of [auth] above [[auth.issuer]]"
                               : "is not a key; did you mean " + near + '?');
@@ -125,12 +148,24 @@ class issuer_reader {
     }
   }
 
-  void read_exempt_users(const toml::node& value) {
-    const auto* list = value.as_array();
-    if (list == nullptr || !(list->empty() || list->is_homogeneous(toml::node_type::string)))
-      return reject("users_without_groups", R"(must be a list of patterns: ["service-account-*"])");
-    for (const auto& each : *list)
-      issuer_.users_without_groups.push_back(each.as_string()->get());
+  void read_list(const issuer_list_key& key, const toml::node& value) {
+    auto& texts = issuer_.*(key.member);
+    texts.clear();
+    if (const auto* list = value.as_array())
+      for (const auto& each : *list)
+        texts.push_back(each.value_exact<std::string>().value_or(""));
+    else
+      texts.push_back(value.value_exact<std::string>().value_or(""));
+    if (std::ranges::count(texts, std::string{}) > 0)
+      reject(key.name, R"(must be a text that is not empty, or a list of such texts: ["a", "b"])");
+  }
+
+  void check_clients() {
+    if (issuer_.client_id.empty() &&
+        !(issuer_.public_client_secret.empty() && issuer_.device_client_id.empty()))
+      reject("client_id", "is missing, and single sign-on needs it");
+    if (issuer_.device_client_id.empty() && !issuer_.public_device_client_secret.empty())
+      reject("device_client_id", "is missing: set it, or remove public_device_client_secret");
   }
 
   void check_groups() {
@@ -250,10 +285,13 @@ std::string issuer_toml(const issuer_section& issuer) {
       add(list, in_quotes(each));
     add(claims, in_quotes(claim) + " = [" + list + ']');
   }
-  std::string exempt;
-  for (const auto& each : issuer.users_without_groups)
-    add(exempt, in_quotes(each));
-  text += "users_without_groups = [" + exempt + "]\n";
+  for (const auto& key : issuer_list_keys) {
+    const auto& texts = issuer.*(key.member);
+    std::string list;
+    for (const auto& each : texts)
+      add(list, in_quotes(each));
+    text += std::string{key.name} + " = " + (texts.size() == 1 ? list : '[' + list + ']') + '\n';
+  }
   std::string parameters;
   for (const auto& [name, value] : issuer.parameters)
     add(parameters, in_quotes(name) + " = " + in_quotes(value));

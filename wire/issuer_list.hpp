@@ -2,6 +2,7 @@
 // The functions are pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,9 +25,11 @@ struct sign_on_issuer {
   std::string client_id{};
   std::string scopes{};
   std::vector<issuer_parameter> parameters{};
+  std::optional<std::string> client_secret{};
   static void layout(auto& self, auto& io) {
     io("url", self.url, {.required = true});
     io("client_id", self.client_id, {.required = true});
+    io("client_secret", self.client_secret, {.sparse = true});
     io("scopes", self.scopes);
     io.dictionary("parameters", self.parameters);
   }

@@ -25,6 +25,8 @@ namespace {
 constexpr std::uint64_t key_fetch_pause_ns = 5 * s_in_ns;
 constexpr std::uint64_t key_fetch_retry_ns = 10 * s_in_ns;
 constexpr std::chrono::milliseconds key_fetch_tick{200};
+constexpr const char* no_signing_key_text =
+    "the key set has no key for signatures: RSA with 2048 to 8192 bits, P-256, P-384 or P-521";
 
 bool uses_discovery(const config::issuer_section& issuer) {
   return !issuer.client_id.empty() || (issuer.jwks_url.empty() && issuer.jwks_file.empty());
@@ -64,7 +66,40 @@ std::string saved_keys_path(const std::string& data_dir, const config::issuer_se
   return storage::layout::join(data_dir, "issuer-" + hash.substr(0, 16) + ".json");
 }
 
+runtime::text_or_cause read_jwks_token(const std::string& file) {
+  const auto text = runtime::read_saved_file(file, jwt_bytes_max);
+  if (!text)
+    return tl::unexpected{"jwks_token_file " + text.error()};
+  std::string token{runtime::trimmed(*text)};
+  if (token.empty() || token.find_first_of("\r\n") != std::string::npos)
+    return tl::unexpected{"jwks_token_file " + file + " must have one token on one line"};
+  return token;
+}
+
 } // namespace
+
+std::string check_issuer_files(const config::issuer_section& issuer) {
+  if (!issuer.ca.empty()) {
+    const auto bytes = runtime::read_text_file(issuer.ca, 16 * MiB); // libcurl converts no UTF-16.
+    if (!bytes)
+      return "auth.issuer.ca " + issuer.ca + ": " + describe_error(bytes.error());
+    if (bytes->find("CERTIFICATE-----") == std::string::npos)
+      return "auth.issuer.ca " + issuer.ca + " has no certificate in PEM format";
+  }
+  if (!issuer.jwks_token_file.empty())
+    if (const auto token = read_jwks_token(issuer.jwks_token_file); !token)
+      return "auth.issuer." + token.error();
+  if (issuer.jwks_file.empty())
+    return {};
+  const auto text = runtime::read_saved_file(issuer.jwks_file, key_set_bytes_max);
+  if (!text)
+    return "auth.issuer.jwks_file " + text.error();
+  const auto keys = signing_keys::parse(*text);
+  if (keys && keys->size() > 0)
+    return {};
+  return "auth.issuer.jwks_file " + issuer.jwks_file + ": " +
+         (keys ? no_signing_key_text : keys.error());
+}
 
 class issuer_watch::fetcher {
  public:
@@ -179,9 +214,7 @@ class issuer_watch::fetcher {
     to.keys = std::make_shared<const signing_keys>(std::move(*keys));
     jwks_ = text;
     // A set without keys replaces the previous one too, because the issuer has withdrawn its keys.
-    return to.keys->size() > 0 ? ""
-                               : "the key set has no key for signatures: RSA with 2048 to 8192 "
-                                 "bits, P-256, P-384 or P-521";
+    return to.keys->size() > 0 ? "" : no_signing_key_text;
   }
 
   // The request has no header Accept: the API server of Kubernetes refuses application/json.
@@ -189,13 +222,10 @@ class issuer_watch::fetcher {
     runtime::http_call call{
         .url = url, .ca_file = settings_.ca, .body_bytes_max = key_set_bytes_max};
     if (const auto& file = settings_.jwks_token_file; !file.empty()) {
-      const auto text = runtime::read_saved_file(file, jwt_bytes_max); // Kubernetes replaces it.
-      if (!text)
-        return tl::unexpected{"jwks_token_file " + text.error()};
-      const std::string token{runtime::trimmed(*text)};
-      if (token.empty() || token.find_first_of("\r\n") != std::string::npos)
-        return tl::unexpected{"jwks_token_file " + file + " must have one token on one line"};
-      call.headers.push_back("Authorization: Bearer " + token);
+      auto token = read_jwks_token(file); // Kubernetes replaces the file.
+      if (!token)
+        return token;
+      call.headers.push_back("Authorization: Bearer " + *token);
     }
     http_->get(std::move(call), [this](http_answer answer) {
       const std::scoped_lock lock{guard_};

@@ -29,6 +29,9 @@ struct issuer_surroundings {
   runtime::metrics_registry& metrics;
 };
 
+/// Reads each file that the issuer's table names, and returns the first error or the empty text.
+[[nodiscard]] std::string check_issuer_files(const config::issuer_section& issuer);
+
 class issuer_watch {
  public:
   /// Reads saved keys and key files, but waits for no issuer. The error says that libcurl is

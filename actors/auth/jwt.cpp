@@ -78,6 +78,7 @@ tl::expected<jwt, std::string> parse_jwt(std::string_view token) {
   parsed.algorithm = text_member(*header, "alg");
   if (parsed.algorithm == "none" || signature->empty())
     return reject("the token is unsigned");
+  parsed.type = text_member(*header, "typ");
   parsed.key_id = text_member(*header, "kid");
   parsed.signed_text = token.substr(0, last);
   parsed.signature = std::move(*signature);

@@ -18,6 +18,7 @@ inline constexpr std::size_t jwt_bytes_max = std::size_t{60} * 1024;
 
 struct jwt {
   std::string algorithm{};
+  std::string type{};
   std::string key_id{};           ///< The header may name no key.
   std::string_view signed_text{}; ///< The view points into the token.
   std::string signature{};

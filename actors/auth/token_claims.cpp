@@ -58,6 +58,35 @@ std::vector<std::string> values_or_none(const nlohmann::json& claims, const std:
   return values_of_claim(claims, name).value_or(std::vector<std::string>{});
 }
 
+/// Also reads roles that are the keys of an object: {"a": true}, or Zitadel's {"a": {"id": "org"}}.
+/// Other objects, such as Keycloak's {"roles": ["a"]}, mean that the claim's path is incomplete.
+std::optional<std::vector<std::string>> names_in_claim(const nlohmann::json& claims,
+                                                       const std::string& name) {
+  const auto* claim = find_claim(claims, name);
+  if (claim == nullptr || !claim->is_object())
+    return values_of_claim(claims, name);
+  std::vector<std::string> names;
+  for (const auto& [role, value] : claim->items()) {
+    const bool names_grantors =
+        value.is_object() && !value.empty() &&
+        std::all_of(value.begin(), value.end(), [](const auto& each) { return each.is_string(); });
+    if (!names_grantors && !value.is_boolean())
+      return std::nullopt;
+    if (names_grantors || value.get<bool>())
+      names.push_back(role);
+  }
+  return names;
+}
+
+/// Media types ignore case, and may omit "application/" (RFC 7515, section 4.1.9).
+std::string normalized_token_type(std::string type) {
+  constexpr std::string_view implied = "application/";
+  for (char& each : type)
+    if (each >= 'A' && each <= 'Z')
+      each = static_cast<char>(each - 'A' + 'a');
+  return type.starts_with(implied) ? type.substr(implied.size()) : type;
+}
+
 std::string shown_values(const std::vector<std::string>& values) {
   constexpr std::size_t shown_max = 3;
   std::string text;
@@ -103,12 +132,19 @@ class claims_check {
   // Each step returns the reason of a refusal, or the empty text.
 
   std::string read_user() {
-    const auto& claim = issuer_.user_claim;
+    const auto& claim = claim_with_user();
     const auto names = values_or_none(claims_, claim);
     if (names.size() != 1 || names.front().empty())
       return "the token names no user: its claim " + quoted_claim(claim) +
              " (auth.issuer.user_claim) is missing, or is not one text";
-    const auto& name = names.front();
+    // Each fallback claim has its own namespace. Otherwise a user could choose a name that equals
+    // the ID of a service.
+    const auto& first = issuer_.user_claim.front();
+    const auto name = claim == first ? names.front() : claim + ':' + names.front();
+    for (const auto& other : issuer_.user_claim)
+      if (other != first && other != claim && name.starts_with(other + ':'))
+        return "the token's user " + quoted_claim(name) +
+               " has a name that is reserved for the claim " + quoted_claim(other);
     if (name.size() > outside_name_bytes_max)
       return "the name of the token's user is longer than 320 bytes";
     if (issuer_.prefix.empty() && (name == "*" || name == "ANONYMOUS" ||
@@ -125,10 +161,10 @@ class claims_check {
 
   std::string check_audience() {
     const auto audiences = values_or_none(claims_, issuer_.audience_claim);
-    if (std::ranges::count(audiences, issuer_.audience) > 0)
+    if (std::ranges::find_first_of(audiences, issuer_.audience) != audiences.end())
       return {};
     return "the token's audience is " + shown_values(audiences) + ", not " +
-           quoted_claim(issuer_.audience);
+           shown_values(issuer_.audience);
   }
 
   std::string check_times() {
@@ -156,10 +192,14 @@ class claims_check {
   // The reason leaves the patterns out, because they say who else is admitted.
   std::string check_required() {
     for (const auto& [claim, patterns] : issuer_.require) {
-      const auto values = values_or_none(claims_, claim);
+      const auto values = names_in_claim(claims_, claim).value_or(std::vector<std::string>{});
+      auto candidates = values;
+      if ((claim == "scope" || claim == "scp") && values.size() == 1)
+        for (auto& each : parts_of_claim(values.front(), " "))
+          candidates.push_back(std::move(each));
       bool matched = false;
       for (const auto& pattern : patterns)
-        for (const auto& value : values)
+        for (const auto& value : candidates)
           matched = matched || matches_pattern(pattern, value);
       if (!matched)
         return "the token's claim " + quoted_claim(claim) + " is " + shown_values(values) +
@@ -178,7 +218,7 @@ class claims_check {
         (claims_.contains("hasgroups") && find_claim(claims_, claim) == nullptr))
       return "the token only refers to its groups, because the user has too many: let the issuer "
              "send only the groups of this application";
-    const auto names = values_of_claim(claims_, claim);
+    const auto names = names_in_claim(claims_, claim);
     if (!names)
       return "the token's claim " + quoted_claim(claim) +
              " (auth.issuer.groups_claim) is no list of names";
@@ -225,6 +265,26 @@ class claims_check {
     return {text};
   }
 
+  // Single sign-on has no fallback: a person could omit a scope, and so escape a DENY by name.
+  [[nodiscard]] const std::string& claim_with_user() const {
+    const auto& listed = issuer_.user_claim;
+    const auto present = std::ranges::find_if(listed, [&](const auto& each) {
+      const auto* value = find_claim(claims_, each);
+      return value != nullptr && !value->is_null();
+    });
+    return present == listed.end() || is_from_sign_on() ? listed.front() : *present;
+  }
+
+  // Issuers name the client in different claims. An ID token may name it only as its audience.
+  [[nodiscard]] bool is_from_sign_on() const {
+    for (const auto* claim : {"azp", "client_id", "cid", "appid", "aud"})
+      if (const auto clients = values_or_none(claims_, claim); !clients.empty())
+        return std::ranges::any_of(clients, [&](const auto& each) {
+          return !each.empty() && (each == issuer_.client_id || each == issuer_.device_client_id);
+        });
+    return false;
+  }
+
   [[nodiscard]] bool has_foreign_prefix(std::string_view name) const {
     return name.starts_with(wire::user_identity_prefix) ||
            name.starts_with(wire::certificate_identity_prefix) ||
@@ -246,6 +306,22 @@ class claims_check {
 claims_verdict judge_claims(const nlohmann::json& claims, const config::issuer_section& issuer,
                             std::span<const config::issuer_section> all, std::uint64_t wall_ms) {
   return claims_check{claims, issuer, all, wall_ms}.run();
+}
+
+std::string token_type_refusal(const jwt& token, const config::issuer_section& issuer) {
+  const auto type = normalized_token_type(token.type);
+  const auto* events = find_claim(token.claims, "events");
+  if (type == "logout+jwt" || type == "secevent+jwt" ||
+      (events != nullptr && events->contains("http://schemas.openid.net/event/backchannel-logout")))
+    return "the token reports a logout or another event: send an access token";
+  if (!issuer.token_types.empty() &&
+      std::ranges::count(issuer.token_types, type, normalized_token_type) == 0)
+    return "the token's type (typ) is " + quoted_claim(token.type) +
+           ", which auth.issuer.token_types does not list";
+  if (issuer.bound_tokens == "refuse" && token.claims.contains("cnf"))
+    return "the token is bound to a key (cnf), which the node does not verify: send a bearer token "
+           "(auth.issuer.bound_tokens)";
+  return {};
 }
 
 bool matches_pattern(std::string_view pattern, std::string_view text) noexcept {

@@ -13,6 +13,8 @@
 
 namespace lance::actors {
 
+struct jwt;
+
 /// A login lasts an hour at most, so that a key which the issuer withdraws ends its logins.
 inline constexpr std::uint64_t issuer_login_max_ms = 3'600'000;
 
@@ -27,6 +29,10 @@ struct claims_verdict {
                                           const config::issuer_section& issuer,
                                           std::span<const config::issuer_section> all,
                                           std::uint64_t wall_ms);
+
+/// Returns why this kind of token cannot log in, or the empty text.
+[[nodiscard]] std::string token_type_refusal(const jwt& token,
+                                             const config::issuer_section& issuer);
 
 /// In a pattern, `*` stands for any text. No other character is special.
 [[nodiscard]] bool matches_pattern(std::string_view pattern, std::string_view text) noexcept;

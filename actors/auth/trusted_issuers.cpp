@@ -68,11 +68,16 @@ bearer_verdict trusted_issuers::judge(std::string_view token, const access_book&
   const auto keys = states_[number].status.keys;
   lock.unlock();
   const auto signature = keys ? keys->verify(*parsed) : signature_verdict::unknown_key;
-  if (signature == signature_verdict::unknown_key)
-    return without_key(number, keys.get(), token, time);
-  if (signature == signature_verdict::invalid)
-    return bearer_refusal("the token's signature is wrong: the token was altered, or its issuer "
-                          "has not signed it");
+  if (signature != signature_verdict::valid) {
+    // A wrong signature also needs current keys, because an issuer may reuse a key ID.
+    auto unverified = without_key(number, keys.get(), token, time);
+    if (unverified.outcome == bearer_outcome::refused && signature == signature_verdict::invalid)
+      unverified.reason =
+          "the token's signature is wrong: the token was altered, or its issuer has not signed it";
+    return unverified;
+  }
+  if (auto why = token_type_refusal(*parsed, *issuer); !why.empty())
+    return bearer_refusal(std::move(why));
 
   auto claims = judge_claims(parsed->claims, *issuer, settings_, time.wall_ms);
   bearer_verdict verdict{.login = std::move(claims.login),

@@ -71,12 +71,19 @@ std::vector<issuer_status> issuers_with_sign_on(const access_book& book) {
   return issuers;
 }
 
+bool is_issuer_token(const access_book& book, std::string_view token) {
+  std::string name;
+  return book.issuers != nullptr && looks_like_jwt(token) &&
+         book.tokens.judge(as_bytes(token), 0, name) == cluster::token_verdict::unknown;
+}
+
 json describe_issuer(const issuer_status& issuer) {
   const auto address = [](const std::string& url) { return url.empty() ? json() : json(url); };
   const auto& settings = *issuer.settings;
   return {{"url", settings.url},
           {"title", settings.title.empty() ? settings.url : settings.title},
           {"client_id", settings.client_id},
+          {"client_secret", settings.public_client_secret},
           {"scopes", settings.scopes},
           {"parameters", settings.parameters},
           {"authorization_endpoint", address(issuer.endpoints.authorization)},
@@ -180,11 +187,10 @@ login_result<bool> login_routes::identify_by_issuer(const http_message& asked, v
   constexpr std::string_view scheme = "bearer ";
   const auto& book = *client.book;
   const std::string_view header = asked.authorization;
-  if (book.issuers == nullptr || http_lower_case(header.substr(0, scheme.size())) != scheme)
+  if (http_lower_case(header.substr(0, scheme.size())) != scheme)
     return false;
   const auto token = header.substr(scheme.size());
-  if (std::string name; !looks_like_jwt(token) || book.tokens.judge(as_bytes(token), 0, name) !=
-                                                      cluster::token_verdict::unknown)
+  if (!is_issuer_token(book, token))
     return false;
   if (const auto why = why_no_login(with_.values, client.from))
     return tl::unexpected{login_refusal{403, *why}};
@@ -252,6 +258,9 @@ login_result<http_answer> login_routes::log_in(const request& asked, visitor cli
   if (!asked.query.empty() || (!token && !password)) // Proxies write queries to their logs.
     return answer_refusal(400,
                           R"(send {"token"} or {"user","password"} in the body, and no query)");
+  if (token && is_issuer_token(*client.book, *token))
+    return answer_refusal(401, "an issuer's token gets no cookie: send it with each request, as "
+                               "Authorization: Bearer <token>");
   const auto& address = client.from.address;
   const auto cookie =
       token ? sessions_->log_in(*client.book, {}, *token, address)

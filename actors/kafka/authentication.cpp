@@ -31,6 +31,17 @@ task<> session::end_unless_login() {
     co_return;
   while (!connection_.replies().empty())
     co_await input_.again();
+  // A producer with acks=0 never learns of the dropped request, so the operator has to.
+  if (head_.key == produce_request::api.key) {
+    const auto id_bytes =
+        co_await input_.length(head_.version >= api_->flexible, sizeof(std::int16_t));
+    if (id_bytes < 0) { // A transactional producer always waits for acknowledgements.
+      const auto acks = co_await input_.bytes(sizeof(std::int16_t));
+      if (wire::kafka::load_be<std::int16_t>(acks.data()) == 0)
+        co_await end("records with acks=0 were lost, because the login has expired: use acks=1, or "
+                     "a client that re-authenticates (KIP-368)");
+    }
+  }
   connection_.close();
   co_await input_.event(); // A closed connection has no further event.
 }

@@ -20,7 +20,14 @@ bool answer_issuer_question(connection& from, byte_view hello, const access_book
       const auto& settings = *each.settings;
       if (settings.client_id.empty())
         continue;
-      list.issuers.push_back({settings.url, settings.client_id, settings.scopes});
+      const bool shared = settings.device_client_id.empty();
+      list.issuers.push_back({.url = settings.url,
+                              .client_id = shared ? settings.client_id : settings.device_client_id,
+                              .scopes = settings.scopes});
+      if (const auto& secret =
+              shared ? settings.public_client_secret : settings.public_device_client_secret;
+          !secret.empty())
+        list.issuers.back().client_secret = secret;
       for (const auto& [name, value] : settings.parameters)
         list.issuers.back().parameters.push_back({name, value});
     }

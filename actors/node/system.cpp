@@ -410,6 +410,9 @@ std::string check_files(const config::config& values, std::string& notice) {
   if (values.remote.enabled())
     if (const auto opened = remote::scheduler_thread::open(values.remote); !opened)
       return "remote.url is set, but " + opened.error();
+  for (const auto& each : values.auth.issuers)
+    if (auto wrong = check_issuer_files(each); !wrong.empty())
+      return wrong;
   const auto report = check_certificates(values, seconds_now(runtime::real_clock{}));
   if (!report.refusal.empty())
     return report.refusal;

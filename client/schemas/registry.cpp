@@ -1,11 +1,7 @@
 #include "client/schemas/registry.hpp"
 
-#include <array>
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
-
 #include "client/schemas/bounds.hpp"
+#include "runtime/saved_text.hpp"
 
 namespace lance::client::schemas {
 
@@ -23,15 +19,13 @@ constexpr std::chrono::seconds schema_retry{30};
 outcome<std::string> read_registry_password(const std::string& path) {
   if (path.empty())
     return std::string{};
-  auto* file = std::fopen(path.c_str(), "re");
-  if (file == nullptr)
-    return refuse(errc::bad_config,
-                  "the password file " + path + " cannot be read: " + std::strerror(errno));
-  std::array<char, 4096> bytes{};
-  const std::string_view text{bytes.data(), std::fread(bytes.data(), 1, bytes.size(), file)};
-  (void)std::fclose(file);
-  const auto line = text.substr(0, text.find_first_of("\r\n"));
-  if (line.empty() || line.size() == bytes.size())
+  constexpr std::size_t password_bytes_max = 4095;
+  const auto text = runtime::read_saved_file(path);
+  if (!text)
+    return refuse(errc::bad_config, "the password file cannot be read: " + text.error());
+  const auto line =
+      runtime::trimmed(std::string_view{*text}.substr(0, text->find_first_of("\r\n")));
+  if (line.empty() || line.size() > password_bytes_max)
     return refuse(errc::bad_config,
                   "the first line of " + path + " must be a password of 1 to 4,095 bytes");
   return std::string{line};

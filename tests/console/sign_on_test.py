@@ -19,7 +19,8 @@ class SignOn(lnc_login_test.WithSignOn, browser.Test):
     def setUp(self):
         browser.Test.setUp(self)
         super().setUp()
-        self.start()
+        self.issuer.client = ("console", "open")
+        self.start(self.issuer.sign_on_config(public_client_secret="open"))
         self.url = browser.url_of(self.broker)
         wait_for(lambda: json.loads(self.broker.http("/api/session")[2])["issuers"][0],
                  lambda issuer: issuer["token_endpoint"], seconds=300)
@@ -49,6 +50,21 @@ class SignOn(lnc_login_test.WithSignOn, browser.Test):
         seen = self.broker.log() + " ".join(self.page.requests())
         for token in self.issuer.issued:
             self.assertNotIn(token[-40:], seen)
+
+    def test_an_id_token_and_a_pasted_token_log_in(self):
+        token = self.issuer.token
+        self.issuer.overrides = {"access_token": token("ann", aud="api"), "id_token": token("ann")}
+        self.page.goto(self.url)
+        self.page.click(BUTTON)
+        self.expect("token:sso:ann", within="header")
+        self.issuer.overrides["id_token"] = token("bob")
+        self.make_refresh_due()
+        self.expect("token:sso:bob", within="header")
+
+        self.press("Log out", within="header")
+        self.expect("Log in", within="h1")
+        self.log_in(token("ann"))
+        self.expect("token:sso:ann", within="header")
 
     def make_refresh_due(self):
         """The open page refreshes, because a reload could interrupt a refresh that has begun."""

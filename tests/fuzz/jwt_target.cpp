@@ -24,8 +24,8 @@ void check_reason(std::string_view reason) {
 
 void check_claims(const nlohmann::json& claims) {
   static const std::vector<config::issuer_section> issuers{
-      {.audience = "lance", .prefix = "sso:", .groups_claim = "realm.roles"},
-      {.audience = "lance", .require = {{"sub", {"s*o*p", "*:*"}}}, .groups_claim = "groups"}};
+      {.audience = {"lance"}, .prefix = "sso:", .groups_claim = "realm.roles"},
+      {.audience = {"lance"}, .require = {{"sub", {"s*o*p", "*:*"}}}, .groups_claim = "groups"}};
   for (const auto& issuer : issuers) {
     const auto verdict = actors::judge_claims(claims, issuer, issuers, fuzzed_now_ms);
     const auto& login = verdict.login;

@@ -90,6 +90,25 @@ outcome<> try_token(connection_options options, std::string token) {
   }
 }
 
+/// Returns true if the cluster accepts only the ID token, and fails if it accepts neither token.
+outcome<bool> needs_id_token(const connection_options& options, const issued_tokens& tokens) {
+  outcome<> access =
+      refuse(errc::not_authenticated, "the issuer's access token is not a JWT: check 'scopes' and "
+                                      "'parameters' in the nodes' [[auth.issuer]]");
+  if (!tokens.access.text.empty())
+    access = try_token(options, tokens.access.text);
+  if (access)
+    return false;
+  if (tokens.id.text.empty() || access.error().code != errc::not_authenticated)
+    return tl::unexpected{access.error()};
+  auto id = try_token(options, tokens.id.text);
+  if (id)
+    return true;
+  id.error().sentence =
+      "ID token: " + id.error().sentence + "; access token: " + access.error().sentence;
+  return tl::unexpected{id.error()};
+}
+
 exit_code run_login(CLI::App& app, context& shared, const login_words& words) {
   if (const auto chosen = choose_login_context(app, shared); !chosen)
     return shared.give_up(chosen.error());
@@ -100,7 +119,9 @@ exit_code run_login(CLI::App& app, context& shared, const login_words& words) {
   const auto issuer = choose_issuer(*list, words.issuer);
   if (!issuer)
     return shared.give_up(issuer.error());
-  saved_login login{.servers = shared.servers, .issuer = {.client_id = issuer->client_id}};
+  saved_login login{.servers = shared.servers,
+                    .issuer = {.client_id = issuer->client_id,
+                               .client_secret = issuer->client_secret.value_or("")}};
   if (!words.issuer_ca.empty())
     login.issuer.ca_file = std::filesystem::absolute(words.issuer_ca).string();
   if (const auto found = login.issuer.discover(issuer->url); !found)
@@ -111,12 +132,19 @@ exit_code run_login(CLI::App& app, context& shared, const login_words& words) {
       });
   if (!tokens)
     return shared.give_up(trouble_of_login(tokens.error()));
-  login.tokens = *std::move(tokens);
-  if (const auto accepted = try_token(shared.connection(), login.tokens.access); !accepted)
-    return shared.give_up(accepted.error());
+  const auto uses_id_token = needs_id_token(shared.connection(), *tokens);
+  if (!uses_id_token)
+    return shared.give_up(uses_id_token.error());
+  login.uses_id_token = *uses_id_token;
+  login.token = login.uses_id_token ? tokens->id : tokens->access;
+  login.refresh_token = tokens->refresh;
+  if (login.uses_id_token) {
+    login.refresh_scopes = issuer->scopes;
+    shared.notice("the cluster does not accept the access token, so the login uses the ID token");
+  }
   if (const auto saved = save_login(shared.saved_as, login); !saved)
     return shared.give_up(trouble_of_login(saved.error()));
-  if (login.tokens.refresh.empty())
+  if (login.refresh_token.empty())
     shared.notice("the issuer gave no refresh token, so the login ends with its first token: add "
                   "offline_access to 'scopes' in the nodes' [[auth.issuer]]");
   shared.answer(nlohmann::ordered_json{{"context", shared.saved_as}, {"issuer", issuer->url}},

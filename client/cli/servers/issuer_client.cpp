@@ -23,6 +23,7 @@ using oauth_form = std::map<std::string, std::string>;
 
 constexpr std::size_t issuer_answer_bytes_max = 1 * MiB;
 constexpr std::size_t issuer_cause_bytes_max = 300;
+constexpr double issuer_seconds_max = 365 * 86'400;
 
 struct issuer_answer {
   long status = 0;
@@ -35,13 +36,12 @@ struct issuer_answer {
   }
   /// Some issuers send numbers as text.
   [[nodiscard]] std::chrono::seconds seconds(const char* name, std::int64_t usual) const {
-    constexpr double longest = 365 * 86'400;
     const auto found = body.find(name);
     const double value = found != body.end() && found->is_number()
                              ? found->get<double>()
                              : std::strtod(text(name).c_str(), nullptr);
-    return std::chrono::seconds{value >= 1 ? static_cast<std::int64_t>(std::min(value, longest))
-                                           : usual};
+    return std::chrono::seconds{
+        value >= 1 ? static_cast<std::int64_t>(std::min(value, issuer_seconds_max)) : usual};
   }
   [[nodiscard]] tl::unexpected<failure> refusal(const std::string& what) const {
     auto cause = text("error");
@@ -94,6 +94,8 @@ outcome<issuer_answer> ask_issuer(const issuer_client& client, const std::string
     return refuse(errc::bad_config, http.error());
   if (!form.empty())
     form["client_id"] = client.client_id;
+  if (!form.empty() && !client.client_secret.empty())
+    form["client_secret"] = client.client_secret;
   const auto asked_ms = runtime::real_clock{}.wall_ns() / ms_in_ns;
   (*http)->get({.url = url,
                 .headers = {"Accept: application/json"},
@@ -111,15 +113,34 @@ outcome<issuer_answer> ask_issuer(const issuer_client& client, const std::string
   return issuer_answer{got->status, nlohmann::json::parse(got->body, nullptr, false), asked_ms};
 }
 
-outcome<issued_tokens> tokens_in(const issuer_answer& answer) {
+/// `expires_in` describes only the access token. The difference of the ID token's own times does
+/// not depend on this machine's clock.
+std::optional<std::chrono::seconds> id_token_lifetime(const std::string& token) {
+  const auto begin = token.find('.') + 1;
+  auto payload = token.substr(begin, token.rfind('.') - begin);
+  std::ranges::replace(payload, '-', '+');
+  std::ranges::replace(payload, '_', '/');
+  payload.append((4 - payload.size() % 4) % 4, '=');
+  const auto bytes = parse_base64(payload).value_or(std::vector<std::byte>{});
+  auto claims = nlohmann::json::parse(as_text(bytes), nullptr, false);
+  if (!claims.is_object() || !claims["exp"].is_number() || !claims["iat"].is_number())
+    return std::nullopt;
+  const auto seconds = claims["exp"].get<double>() - claims["iat"].get<double>();
+  return std::chrono::seconds{
+      static_cast<std::int64_t>(std::clamp(seconds, 1.0, issuer_seconds_max))};
+}
+
+issued_tokens tokens_in(const issuer_answer& answer) {
   constexpr std::int64_t assumed_lifetime_s = 300; // An issuer need not tell the lifetime.
-  const auto lifetime_ms = ns_of(answer.seconds("expires_in", assumed_lifetime_s)) / ms_in_ns;
-  issued_tokens tokens{answer.text("access_token"), answer.text("refresh_token"),
-                       answer.asked_ms + lifetime_ms / 2, answer.asked_ms + lifetime_ms};
-  if (std::ranges::count(tokens.access, '.') != 2)
-    return refuse(errc::not_authenticated, "the issuer's access token is not a JWT: check 'scopes' "
-                                           "and 'parameters' in the nodes' [[auth.issuer]]");
-  return tokens;
+  const auto token = [&answer](const std::string& text, std::chrono::seconds lifetime) {
+    const auto lifetime_ms = ns_of(lifetime) / ms_in_ns;
+    return issued_token{std::ranges::count(text, '.') == 2 ? text : std::string{},
+                        answer.asked_ms + lifetime_ms / 2, answer.asked_ms + lifetime_ms};
+  };
+  const auto expires_in = answer.seconds("expires_in", assumed_lifetime_s);
+  const auto id = answer.text("id_token");
+  return {token(answer.text("access_token"), expires_in),
+          token(id, id_token_lifetime(id).value_or(expires_in)), answer.text("refresh_token")};
 }
 
 std::string pkce_challenge(const std::string& verifier) {
@@ -209,9 +230,12 @@ outcome<issued_tokens> issuer_client::log_in(const wire::sign_on_issuer& issuer,
   return await_approval(*this, *device, *verifier);
 }
 
-outcome<issued_tokens> issuer_client::refresh(const std::string& refresh_token) const {
-  const auto answer = ask_issuer(
-      *this, addresses.token, {{"grant_type", "refresh_token"}, {"refresh_token", refresh_token}});
+outcome<issued_tokens> issuer_client::refresh(const std::string& refresh_token,
+                                              const std::string& scopes) const {
+  oauth_form form{{"grant_type", "refresh_token"}, {"refresh_token", refresh_token}};
+  if (!scopes.empty())
+    form["scope"] = scopes;
+  const auto answer = ask_issuer(*this, addresses.token, std::move(form));
   if (!answer)
     return tl::unexpected{answer.error()};
   // A proxy's page or a redirect is no verdict on the login, whose token may still be valid.
@@ -222,8 +246,8 @@ outcome<issued_tokens> issuer_client::refresh(const std::string& refresh_token) 
   if (answer->status != 200)
     return answer->refusal("the issuer has ended the login");
   auto tokens = tokens_in(*answer);
-  if (tokens && tokens->refresh.empty())
-    tokens->refresh = refresh_token;
+  if (tokens.refresh.empty())
+    tokens.refresh = refresh_token;
   return tokens;
 }
 

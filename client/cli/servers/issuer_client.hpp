@@ -20,11 +20,16 @@ struct issuer_addresses {
 };
 
 /// The times are milliseconds since the Unix epoch.
-struct issued_tokens {
-  std::string access{};
-  std::string refresh{}; ///< The text is empty if the issuer gave no refresh token.
+struct issued_token {
+  std::string text{}; ///< Empty if the issuer gave no such token, or one that is not a JWT.
   std::uint64_t refresh_at_ms = 0;
   std::uint64_t end_ms = 0;
+};
+
+struct issued_tokens {
+  issued_token access{};
+  issued_token id{};
+  std::string refresh{}; ///< The text is empty if the issuer gave no refresh token.
 };
 
 struct issuer_client {
@@ -32,6 +37,7 @@ struct issuer_client {
   using device_prompt = std::function<void(const std::string& page, const std::string& code)>;
 
   std::string client_id{};
+  std::string client_secret{};
   std::string ca_file{}; ///< The certificates of this file replace those of the system.
   issuer_addresses addresses{};
 
@@ -40,7 +46,9 @@ struct issuer_client {
   /// Waits until the person has decided, or the code has expired.
   [[nodiscard]] outcome<issued_tokens> log_in(const wire::sign_on_issuer& issuer,
                                               const device_prompt& prompt) const;
-  [[nodiscard]] outcome<issued_tokens> refresh(const std::string& refresh_token) const;
+  /// Empty `scopes` leave the choice to the issuer.
+  [[nodiscard]] outcome<issued_tokens> refresh(const std::string& refresh_token,
+                                               const std::string& scopes) const;
   [[nodiscard]] outcome<> revoke(const std::string& refresh_token) const;
 };
 

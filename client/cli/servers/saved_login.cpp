@@ -26,13 +26,16 @@ std::string path_of_login(const std::string& context_name) {
 void visit_login(auto& login, auto member) {
   member("servers", login.servers);
   member("client_id", login.issuer.client_id);
+  member("client_secret", login.issuer.client_secret);
+  member("uses_id_token", login.uses_id_token);
+  member("refresh_scopes", login.refresh_scopes);
   member("issuer_ca", login.issuer.ca_file);
   member("token_endpoint", login.issuer.addresses.token);
   member("revocation_endpoint", login.issuer.addresses.revocation);
-  member("access_token", login.tokens.access);
-  member("refresh_token", login.tokens.refresh);
-  member("refresh_at_ms", login.tokens.refresh_at_ms);
-  member("end_ms", login.tokens.end_ms);
+  member("access_token", login.token.text);
+  member("refresh_token", login.refresh_token);
+  member("refresh_at_ms", login.token.refresh_at_ms);
+  member("end_ms", login.token.end_ms);
 }
 
 tl::unexpected<failure> login_file_failure(const std::string& path, const std::string& why) {
@@ -44,7 +47,10 @@ outcome<saved_login> read_login_file(const std::string& path) {
   if (!text)
     return login_file_failure(path, describe_error(text.error()) + "; run 'lnc login'");
   try {
-    const auto object = nlohmann::json::parse(*text);
+    auto object = nlohmann::json::parse(*text);
+    object.emplace("client_secret", ""); // Files of version 0.5.0 lack these three fields.
+    object.emplace("uses_id_token", false);
+    object.emplace("refresh_scopes", "");
     saved_login login;
     visit_login(login, [&object](const char* name, auto& value) { object.at(name).get_to(value); });
     return login;
@@ -86,23 +92,32 @@ outcome<std::string> current_saved_token(const std::string& context_name,
     return tl::unexpected{login.error()};
   if (login->servers != servers)
     return ended("the saved login is for " + login->servers + ", not for " + servers);
-  auto& tokens = login->tokens;
-  if (now_ms() < (tokens.refresh.empty() ? tokens.end_ms : tokens.refresh_at_ms))
-    return tokens.access;
-  if (tokens.refresh.empty())
+  auto& token = login->token;
+  if (now_ms() < (login->refresh_token.empty() ? token.end_ms : token.refresh_at_ms))
+    return token.text;
+  if (login->refresh_token.empty())
     return ended("the token has expired, and the issuer gave no refresh token");
-  auto fresh = login->issuer.refresh(tokens.refresh);
+  const auto fresh = login->issuer.refresh(login->refresh_token, login->refresh_scopes);
+  const bool expired = now_ms() >= token.end_ms;
   if (!fresh && fresh.error().code == errc::not_authenticated)
     return ended(fresh.error().sentence);
-  if (!fresh && now_ms() >= tokens.end_ms)
+  if (!fresh && expired)
     return tl::unexpected{fresh.error()};
-  if (fresh)
-    tokens = *std::move(fresh);
+  issued_token next; // OpenID Connect lets an issuer omit the ID token from a refresh.
+  if (fresh) {
+    login->refresh_token = fresh->refresh;
+    next = login->uses_id_token ? fresh->id : fresh->access;
+  }
+  if (next.text.empty())
+    token.refresh_at_ms = std::min(now_ms() + refresh_retry_ms, token.end_ms);
   else
-    tokens.refresh_at_ms = std::min(now_ms() + refresh_retry_ms, tokens.end_ms);
+    token = next;
   if (const auto written = write_login_file(path, *login); !written)
     return tl::unexpected{written.error()};
-  return tokens.access;
+  if (next.text.empty() && expired)
+    return ended(std::string{"the token has expired, and the issuer's refresh gave no "} +
+                 (login->uses_id_token ? "ID token" : "JWT"));
+  return token.text;
 }
 
 } // namespace
@@ -135,8 +150,8 @@ outcome<std::optional<std::string>> end_saved_login(const std::string& context_n
   const std::string not_revoked = "the refresh token was deleted, but not revoked: ";
   if (!login)
     return not_revoked + "its file could not be read";
-  if (!login->tokens.refresh.empty())
-    if (const auto revoked = login->issuer.revoke(login->tokens.refresh); !revoked)
+  if (!login->refresh_token.empty())
+    if (const auto revoked = login->issuer.revoke(login->refresh_token); !revoked)
       return not_revoked + revoked.error().sentence;
   return std::nullopt;
 }

@@ -14,7 +14,10 @@ namespace lance::client::cli {
 struct saved_login {
   std::string servers{}; ///< The tokens go only to the servers for which the person logged in.
   issuer_client issuer{};
-  issued_tokens tokens{};
+  issued_token token{}; ///< The token that the cluster accepts.
+  std::string refresh_token{};
+  bool uses_id_token = false;
+  std::string refresh_scopes{}; ///< Some issuers renew an ID token only if these include openid.
 };
 
 [[nodiscard]] bool has_saved_login(const std::string& context_name);

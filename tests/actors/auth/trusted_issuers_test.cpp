@@ -24,7 +24,7 @@ constexpr std::string_view shop_keys =
     R"(JFD2b48Dc","y":"LHy68fYOpqywD4IueFmahSeUHo_czPgQU-jiXbgzWnY"}]})";
 
 config::issuer_section sso_issuer() {
-  return {.url = "https://sso.example.com", .audience = "lance", .prefix = "sso:"};
+  return {.url = "https://sso.example.com", .audience = {"lance"}, .prefix = "sso:"};
 }
 
 std::shared_ptr<const signing_keys> keys_named(const std::string& name) {
@@ -124,7 +124,7 @@ TEST_CASE("claims: a path leads through names with dots") {
 
 TEST_CASE("claims: an unverified e-mail address is no user") {
   auto issuer = sso_issuer();
-  issuer.user_claim = "email";
+  issuer.user_claim = {"email"};
   CHECK(verdict_on_claims(issuer, R"("email":"a@example.com")").refusal.empty());
   for (const std::string no : {"false", "\"false\""})
     CHECK_THAT(
@@ -140,6 +140,52 @@ TEST_CASE("claims: an unverified e-mail address does not meet require") {
   CHECK_THAT(verdict_on_claims(issuer, unverified).refusal, Catch::Contains("not verified"));
   CHECK(verdict_on_claims(issuer, R"("email":"a@example.com","email_verified":true)")
             .refusal.empty());
+}
+
+TEST_CASE("claims: a fallback claim cannot give one user the name of another") {
+  auto issuer = sso_issuer();
+  issuer.user_claim = {"name", "sub"};
+  issuer.client_id = "console";
+  CHECK(verdict_on_claims(issuer, R"("name":"shop")").login.user == "sso:shop");
+  CHECK(verdict_on_claims(issuer, R"("azp":"shop")").login.user == "sso:sub:shop");
+  CHECK_THAT(verdict_on_claims(issuer, R"("name":"sub:shop")").refusal,
+             Catch::Contains("reserved"));
+  for (const auto* more : {R"("name":"")", R"("name":{})", R"("azp":"console")"})
+    CHECK_THAT(verdict_on_claims(issuer, more).refusal, Catch::Contains("names no user"));
+}
+
+TEST_CASE("claims: require splits scopes, and no other claim") {
+  auto issuer = sso_issuer();
+  for (const auto* pattern : {"kafka", "openid kafka"}) {
+    issuer.require["scope"] = {pattern};
+    CHECK(verdict_on_claims(issuer, R"("scope":"openid kafka")").refusal.empty());
+    CHECK_FALSE(verdict_on_claims(issuer, R"("scope":"openid kafka2")").refusal.empty());
+  }
+  issuer.require.clear();
+  issuer.require["team"] = {"kafka"};
+  CHECK_FALSE(verdict_on_claims(issuer, R"("team":"not kafka")").refusal.empty());
+}
+
+TEST_CASE("claims: the keys of an object are roles, unless the path is incomplete") {
+  auto issuer = sso_issuer();
+  issuer.groups_claim = "roles";
+  CHECK(verdict_on_claims(issuer, R"("roles":{"a":{"1":"org"},"b":true,"c":false})").login.groups ==
+        std::vector<std::string>{"sso:a", "sso:b"});
+  for (const auto* more : {R"("roles":{"roles":["a"]})", R"("roles":{"app":{"roles":["a"]}})"})
+    CHECK_THAT(verdict_on_claims(issuer, more).refusal, Catch::Contains("no list of names"));
+}
+
+TEST_CASE("claims: logout tokens are always refused, other types and bound tokens on request") {
+  auto issuer = sso_issuer();
+  jwt bound{.type = "application/AT+JWT"};
+  bound.claims["cnf"]["jkt"] = "x";
+  CHECK(token_type_refusal(bound, issuer).empty());
+  CHECK_THAT(token_type_refusal({.type = "logout+jwt"}, issuer), Catch::Contains("logout"));
+  issuer.token_types = {"at+jwt"};
+  CHECK(token_type_refusal(bound, issuer).empty());
+  CHECK_THAT(token_type_refusal({.type = "JWT"}, issuer), Catch::Contains("token_types"));
+  issuer.bound_tokens = "refuse";
+  CHECK_THAT(token_type_refusal(bound, issuer), Catch::Contains("cnf"));
 }
 
 TEST_CASE("claims: a pattern covers the whole value") {
@@ -175,6 +221,7 @@ TEST_CASE("issuers: the configuration names each fault, and what is printed read
   };
   auto issuer = sso_issuer();
   issuer.require = {{"a.b", {"x\"*", "y"}}};
+  issuer.audience.emplace_back("billing");
   const auto table = config::issuer_toml(issuer);
   CHECK(faults(table).empty());
   CHECK(config::load_text(table, "f").values.auth.issuers == std::vector{issuer});
@@ -183,6 +230,14 @@ TEST_CASE("issuers: the configuration names each fault, and what is printed read
              Catch::Contains("f:2: auth.issuer.audiance is not a key; did you mean audience?") &&
                  Catch::Contains("require is missing") &&
                  Catch::Contains("f:3: auth.issuer.prefix"));
+  for (const std::string list : {R"(["a", 1])", R"([""])", "true"})
+    CHECK_THAT(faults("[[auth.issuer]]\naudience = " + list), Catch::Contains("audience must be"));
+  CHECK_THAT(
+      faults("[[auth.issuer]]\nuser_claim = []\nbound_tokens = 'no'\ndevice_client_id = 'a'"),
+      Catch::Contains("must name a claim") && Catch::Contains("bound_tokens must be") &&
+          Catch::Contains("client_id is missing"));
+  CHECK_THAT(faults(table + "client_secret = 'hush'"),
+             Catch::Contains("public_client_secret") && !Catch::Contains("hush"));
   CHECK_THAT(faults("[auth.issuer]\n"), Catch::Contains("write [[auth.issuer]]"));
 }
 

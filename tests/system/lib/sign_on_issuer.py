@@ -24,6 +24,8 @@ class SignOnIssuer(MockIssuer):
         super().__init__(directory)
         self.person, self.claims, self.expires_in = "ann", {}, 3600
         self.error: str | None = None  # The issuer refuses each login with this error.
+        self.client: tuple[str, str | None] = (CLIENT, None)  # The ID and the secret.
+        self.overrides: dict[str, str] = {}  # Fields of each token response.
         self.pending_polls = 0
         self.asked: list[dict[str, str]] = []
         self.codes: dict[str, dict[str, str]] = {}
@@ -36,9 +38,9 @@ class SignOnIssuer(MockIssuer):
         self.routes |= {("GET", "/authorize"): self.authorize, ("POST", "/device"): self.device,
                         ("POST", "/token"): self.grant, ("POST", "/revoke"): self.revoke}
 
-    def sign_on_config(self, prefix: str = "sso:") -> str:
+    def sign_on_config(self, prefix: str = "sso:", **keys: object) -> str:
         return self.config(prefix, client_id=CLIENT, title="Company", scopes="openid profile",
-                           parameters={"audience": "a&b=c d"})
+                           parameters={"audience": "a&b=c d"}, **keys)
 
     def new_code(self, asked: dict[str, str]) -> str:
         code = secrets.token_urlsafe()
@@ -57,7 +59,7 @@ class SignOnIssuer(MockIssuer):
 
     def grant(self, request: Request) -> tuple:
         form = request.form
-        if form.get("client_id") != CLIENT:
+        if (form.get("client_id"), form.get("client_secret")) != self.client:
             return refusal("invalid_client")
         if form["grant_type"] == "refresh_token":
             if form["refresh_token"] not in self.refresh_tokens:
@@ -82,7 +84,7 @@ class SignOnIssuer(MockIssuer):
         self.refresh_tokens.add(refresh)
         self.issued += [access, refresh]
         return 200, {"access_token": access, "refresh_token": refresh, "token_type": "Bearer",
-                     "expires_in": self.expires_in}, ANY_ORIGIN
+                     "expires_in": self.expires_in} | self.overrides, ANY_ORIGIN
 
     def revoke(self, request: Request) -> tuple:
         self.refresh_tokens.discard(request.form["token"])

@@ -91,6 +91,30 @@ class Login(WithSignOn):
         self.passes("login")
         self.passes("topic", "list")
 
+    def test_the_id_token_replaces_an_access_token_that_the_node_cannot_verify(self):
+        issuer = self.issuer
+        issuer.client = ("device", "open")
+        issuer.add_key("internal", "ES256", published=False)
+        self.start(issuer.sign_on_config(device_client_id="device", refresh_s=1,
+                                         public_device_client_secret="open"))
+        issuer.overrides = {"access_token": "opaque", "id_token": issuer.token("ann", aud="other")}
+        self.fails(REFUSED, "audience is 'other'", "login")
+        issuer.overrides = {"access_token": issuer.token("ann", key="internal"),
+                            "id_token": issuer.token("ann")}
+        self.assertIn("uses the ID token", self.passes("login").errors)
+
+        issuer.overrides["id_token"] = issuer.token("ann", 600)
+        self.let_pass("refresh_at_ms", "end_ms")
+        self.passes("topic", "list")
+        saved = json.loads(self.saved.read_text())
+        self.assertEqual(saved["end_ms"] - saved["refresh_at_ms"], 300_000)
+
+        del issuer.overrides["id_token"]
+        self.let_pass("refresh_at_ms")
+        self.passes("topic", "list")
+        self.let_pass("refresh_at_ms", "end_ms")
+        self.fails(REFUSED, "gave no ID token", "topic", "list")
+
     def test_a_redirect_is_not_followed_and_ends_no_login(self):
         self.start()
         self.passes("login")

@@ -30,12 +30,12 @@ DENY, ALLOW = 2, 3
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER = 3, 5, 6
 
 
-def produce_body(topic):
+def produce_body(topic, acks=-1):
     record = b"\x0e\0\0\0\x01\x02x\0"
     now_ms = int(time.time() * 1000)
     checked = struct.pack(">hiqqqhii", 0, 0, now_ms, now_ms, -1, -1, -1, 1) + record
     batch = struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, lwp.crc32c(checked)) + checked
-    return (raw.text(None) + struct.pack(">hi", -1, 30_000) +
+    return (raw.text(None) + struct.pack(">hi", acks, 30_000) +
             raw.one_partition(topic, f"i{len(batch)}s", len(batch), batch))
 
 
@@ -206,8 +206,9 @@ class Tokens(WithIssuer):
         other = self.new_issuer()
         self.issuer.add_key("curve", "ES256")
         self.issuer.add_key("padded", "PS256")
-        self.start(self.issuer.config(require={"sub": ["shop", "system:serviceaccount:shop:*"]}) +
-                   other.config("other:"))
+        # Each wrong signature waits for the next fetch of the keys.
+        self.start(self.issuer.config(require={"sub": ["shop", "system:serviceaccount:shop:*"]},
+                                      refresh_s=1) + other.config("other:"))
         make = self.issuer.token
         header, claims, signature = (good := make("shop", key="first")).split(".")
         hmac_text = f"{encoded({'alg': 'HS256', 'kid': 'first'})}.{claims}"
@@ -225,6 +226,7 @@ class Tokens(WithIssuer):
             "algorithm is 'HS256'":
                 f"{hmac_text}.{encoded(hmac.digest(public_key, hmac_text.encode(), 'sha256'))}",
             "crit": make("shop", header={"crit": ["b64"]}),
+            "reports a logout": make("shop", header={"typ": "logout+jwt"}),
             "names no user": make(None),
             "require does not admit": make("system:serviceaccount:other:shop"),
             "only refers to its groups": make("shop", _claim_names={"groups": "src1"})}
@@ -374,6 +376,14 @@ class Expiry(WithIssuer):
 
         self.assertEqual(self.with_short_login(renew), (0, 0))
         self.with_short_login(go_on)
+
+    def test_records_that_are_lost_with_acks_0_are_reported(self):
+        def story(line, end):
+            self.sleep_until(end)
+            self.assertRaises(OSError, line.ask, PRODUCE, 3, produce_body("orders", acks=0))
+
+        self.with_short_login(story)
+        self.assert_logged("acks=0 were lost", self.broker)
 
     def test_a_produce_that_has_begun_is_served(self):
         def story(line, end):

@@ -4,7 +4,7 @@
 /** @import {Issuer} from "./sign_on.js" */
 import { get, post } from "./api.js";
 import { redraw } from "./dom.js";
-import { endSignOn } from "./sign_on.js";
+import { endSignOn, isJwt, signOnWith } from "./sign_on.js";
 
 /**
  * @typedef {{authentication: boolean, identity: string | null, expires_ms: number | null,
@@ -44,11 +44,12 @@ export async function loadSession() {
  */
 export async function logIn(user, secret) {
   endSignOn("");
-  const { failure } = await post(
-    "login",
-    user ? { user, password: secret } : { token: secret.trim() },
-  );
-  if (failure) return failure.message;
+  const token = secret.trim();
+  const reason =
+    !user && isJwt(token)
+      ? await signOnWith(token)
+      : (await post("login", user ? { user, password: secret } : { token })).failure?.message;
+  if (reason) return reason;
   await loadSession();
   session.ended = false;
   if (session.data?.identity) return "";

@@ -2,16 +2,18 @@
 // them. The tokens stay in the tab's sessionStorage, so the node keeps no state for them.
 
 /**
- * @typedef {{url: string, title: string, client_id: string, scopes: string,
+ * @typedef {{url: string, title: string, client_id: string, client_secret?: string, scopes: string,
  *   parameters: Record<string, string>, authorization_endpoint: string | null,
  *   token_endpoint: string | null}} Issuer
  * @typedef {{issuer: Issuer, state: string, verifier: string, page: string}} Attempt
- * @typedef {{issuer: Issuer, access: string, refresh?: string, refreshAtMs: number,
+ * @typedef {"access_token" | "id_token"} Kind
+ * @typedef {{issuer?: Issuer, kind?: Kind, access: string, refresh?: string, refreshAtMs: number,
  *   endMs: number}} Login
  */
 
 const TIMEOUT_MS = 10_000;
 const RETRY_MS = 5000;
+const KEY_WAIT_S = 15; // A node may have to fetch the issuer's keys.
 const ASSUMED_LIFETIME_S = 300; // An issuer need not tell the lifetime.
 // Consoles of other clusters may have other paths on the same host.
 const REDIRECT_URI = location.origin + location.pathname;
@@ -87,17 +89,88 @@ export async function beginSignOn(issuer) {
   location.assign(url);
 }
 
+/** @param {unknown} text */
+export const isJwt = (text) => typeof text === "string" && /^ey[\w-]+\.[\w-]+\.[\w-]+$/.test(text);
+
+/**
+ * Returns the node's HTTP status for the token, and the reason of a failure.
+ * @param {string} token
+ * @returns {Promise<{status?: number, reason: string}>}
+ */
+async function tryToken(token) {
+  for (let waitedS = 0; ; waitedS++) {
+    const response = await fetch("api/session", {
+      headers: { Authorization: `Bearer ${token}` },
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    }).catch(() => null);
+    const body = await response?.json().catch(() => null);
+    if (response?.status !== 503 || waitedS === KEY_WAIT_S) {
+      return { status: response?.status, reason: body?.reason ?? "This node does not answer." };
+    }
+    await new Promise((resume) => setTimeout(resume, 1000));
+  }
+}
+
+/**
+ * Logs in with a pasted token, which is never refreshed. Returns the reason of a failure.
+ * @param {string} token
+ */
+export async function signOnWith(token) {
+  const { status, reason } = await tryToken(token);
+  if (status !== 200) return reason;
+  try {
+    sessionStorage.setItem(LOGIN_KEY, JSON.stringify({ access: token, refreshAtMs: 0, endMs: 0 }));
+    return "";
+  } catch {
+    return "This login needs storage. Allow cookies and data for this site.";
+  }
+}
+
+/**
+ * Chooses the access token, or the ID token if the node accepts only that.
+ * @param {Record<Kind, string>} tokens
+ * @returns {Promise<{kind?: Kind, reason: string}>}
+ */
+async function chooseToken(tokens) {
+  const access = isJwt(tokens.access_token)
+    ? await tryToken(tokens.access_token)
+    : { status: 401, reason: "it is not a JWT. Check the issuer's scopes and parameters" };
+  if (access.status === 200) return { kind: "access_token", reason: "" };
+  const reason = `The login with the access token failed: ${access.reason}`;
+  if (access.status !== 401 || !isJwt(tokens.id_token)) return { reason };
+  const id = await tryToken(tokens.id_token);
+  if (id.status === 200) return { kind: "id_token", reason: "" };
+  return { reason: `${reason}. With the ID token: ${id.reason}` };
+}
+
+/**
+ * Returns an ID token's lifetime or NaN, because `expires_in` describes only the access token.
+ * @param {string} token
+ */
+function lifetimeS(token) {
+  try {
+    const claims = JSON.parse(atob(token.split(".")[1].replaceAll("-", "+").replaceAll("_", "/")));
+    return claims.exp - claims.iat;
+  } catch {
+    return NaN;
+  }
+}
+
 /**
  * Returns a login, or the reason for its absence. A `final` failure is the issuer's refusal.
  * @param {Issuer} issuer
  * @param {Record<string, string>} grant
+ * @param {Login} [previous] the login that is refreshed, whose kind of token stays
  * @returns {Promise<{login?: Login, reason: string, final?: boolean}>}
  */
-async function requestTokens(issuer, grant) {
+async function requestTokens(issuer, grant, previous) {
+  const form = new URLSearchParams({ ...grant, client_id: issuer.client_id });
+  if (issuer.client_secret) form.set("client_secret", issuer.client_secret);
+  if (previous?.kind === "id_token") form.set("scope", issuer.scopes);
   const askedMs = Date.now();
   const response = await fetch(issuer.token_endpoint ?? "", {
     method: "POST",
-    body: new URLSearchParams({ ...grant, client_id: issuer.client_id }),
+    body: form,
     credentials: "omit",
     redirect: "error",
     signal: AbortSignal.timeout(TIMEOUT_MS),
@@ -111,15 +184,24 @@ async function requestTokens(issuer, grant) {
     const final = response.status < 500 && response.status !== 429;
     return { reason: `The issuer gave no token: ${cause}`, final };
   }
-  if (!/^[\w-]+\.[\w-]+\.[\w-]+$/.test(body.access_token)) {
-    const reason = "The issuer's access token is not a JWT. Check its scopes and parameters.";
-    return { reason, final: true };
+  const { kind, reason } = previous
+    ? { kind: previous.kind ?? "access_token", reason: "" }
+    : await chooseToken(body);
+  if (!kind) return { reason, final: true };
+  const refresh = body.refresh_token ?? grant.refresh_token;
+  // OpenID Connect lets an issuer omit the ID token from a refresh.
+  if (previous && !isJwt(body[kind])) {
+    return askedMs < previous.endMs
+      ? { login: { ...previous, refresh, refreshAtMs: previous.endMs }, reason: "" }
+      : { reason: `The issuer's refresh gave no usable ${kind}.`, final: true };
   }
-  const lifetimeMs = 1000 * (Number(body.expires_in) || ASSUMED_LIFETIME_S);
+  const ownS = kind === "id_token" ? lifetimeS(body.id_token) : NaN;
+  const lifetimeMs = 1000 * (ownS || Number(body.expires_in) || ASSUMED_LIFETIME_S);
   const login = {
     issuer,
-    access: body.access_token,
-    refresh: body.refresh_token ?? grant.refresh_token,
+    kind,
+    access: body[kind],
+    refresh,
     refreshAtMs: askedMs + lifetimeMs / 2,
     endMs: askedMs + lifetimeMs,
   };
@@ -160,11 +242,9 @@ async function finishSignOn() {
 /** While the issuer is away, the previous token serves until its end. */
 async function refreshIfDue() {
   const previous = currentLogin();
-  if (!previous?.refresh || Date.now() < previous.refreshAtMs) return;
-  const { login, reason, final } = await requestTokens(previous.issuer, {
-    grant_type: "refresh_token",
-    refresh_token: previous.refresh,
-  });
+  if (!previous?.issuer || !previous.refresh || Date.now() < previous.refreshAtMs) return;
+  const grant = { grant_type: "refresh_token", refresh_token: previous.refresh };
+  const { login, reason, final } = await requestTokens(previous.issuer, grant, previous);
   if (currentLogin()?.access !== previous.access) return; // The user has logged out meanwhile.
   if (!login && (final || Date.now() >= previous.endMs)) return endSignOn(reason);
   const next = login ?? { ...previous, refreshAtMs: Date.now() + RETRY_MS };
