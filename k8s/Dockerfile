@@ -1,25 +1,24 @@
 # docker build -f k8s/Dockerfile -t lance:0.6.0 .
-# Built by the commands that everybody builds with.
+# package.py chooses the files, so this image equals that of `./dev package`.
 FROM debian:12 AS build
 WORKDIR /source
 COPY dev .
 RUN ./dev setup programs
+# These packages have the image's tools. No version is pinned, so that fixes arrive.
+# hadolint ignore=DL3008
+RUN apt-get update \
+  && apt-get install -y --no-install-recommends ca-certificates curl jq netcat-openbsd python3 \
+  && rm -rf /var/lib/apt/lists/*
 COPY . .
 # For `lnc cluster nodes`: --build-arg LANCE_COMMIT=$(git rev-parse --short HEAD)
 ARG LANCE_COMMIT
-RUN ./dev build release lance lnc
+RUN ./dev build release lance lnc && python3 -B k8s/package.py build/release /image --unpacked
 
-FROM debian:12-slim
-# The Jobs need the tools, and the programs the libraries. No version is pinned, so that fixes arrive.
-# hadolint ignore=DL3008
-RUN apt-get update \
-  && apt-get install -y --no-install-recommends \
-    ca-certificates curl jq openssl \
-    libcaf-core0.17 libcaf-io0.17 libcurl4 libexpat1 libisal2 liblz4-1 libnuma1 \
-    libprometheus-cpp-core1.0 libre2-9 libsnappy1v5 libssl3 libstdc++6 libtomlplusplus3 \
-    liburing2 libzstd1 \
-  && rm -rf /var/lib/apt/lists/*
-COPY --from=build /source/build/release/lance /source/build/release/lnc /usr/bin/
-COPY --from=build /source/k8s/jobs/ /usr/share/lance/jobs/
+# A test compares these settings with CONFIG in package.py.
+FROM scratch
+COPY --from=build /image/ /
+ENV PATH=/usr/local/bin:/usr/bin:/bin
 USER 1992:1992
-ENTRYPOINT ["/usr/bin/lance"]
+WORKDIR /var/lib/lance
+HEALTHCHECK --interval=2s --start-period=300s --retries=15 CMD ["/usr/share/lance/image/health"]
+ENTRYPOINT ["/usr/share/lance/image/entrypoint"]

@@ -20,14 +20,31 @@ from dataclasses import dataclass
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-# The Jobs need most of these tools. `kubectl cp` needs tar, and operators need ls, df and du.
-TOOLS = "bash cat curl df du env id jq ls mktemp openssl rm sh sleep tar tr".split()
+# The Jobs and the scripts in image/ need most of these tools. `kubectl cp` needs tar. The others are
+# for operators, and for the health checks and commands of compose files.
+TOOLS = """basename bash cat chmod chown cp curl cut date df dirname du echo env false grep head
+hostname id jq ls mawk mkdir mktemp mv nc.openbsd od openssl readlink rm sed seq sh sleep sort tail
+tar tee test timeout touch tr true wc xargs""".split()
 SYSTEM_PATH = "/usr/bin:/bin"
 MEDIA_TYPE = "application/vnd.oci.image."
 USER = 1992
+SCRIPTS = "/usr/share/lance/image"
+CONFIG: dict[str, object] = {
+    "Env": [f"PATH=/usr/local/bin:{SYSTEM_PATH}"], "User": f"{USER}:{USER}",
+    "WorkingDir": "/var/lib/lance", "Entrypoint": [f"{SCRIPTS}/entrypoint"],
+    "Healthcheck": {"Test": ["CMD", f"{SCRIPTS}/health"], "Interval": 2 * 10**9,
+                    "StartPeriod": 300 * 10**9, "Retries": 15}}
+# Every user may write to these folders, and so to a new volume, which inherits the folder's mode.
+DATA_FOLDERS = """var/lib/lance var/lib/lance/data var/lib/kafka var/lib/kafka/data bitnami
+bitnami/kafka bitnami/kafka/data kafka kafka/kafka-logs tmp/kraft-combined-logs tmp/kafka-logs data
+opt/kafka/data opt/kafka/logs opt/kafka/kafka-logs var/log/kafka var/kafka-logs
+var/lib/kafka-logs""".split()
+KAFKA_TOOLS = """acls broker-api-versions cluster configs console-consumer console-producer
+consumer-groups metadata-quorum storage topics""".split()
 
-# An entry of an archive is a file to copy, the content of a file, or the target of a symbolic link.
-Files = dict[str, Path | bytes | str]
+# An entry of an archive is a file to copy, the content of a file, the target of a symbolic link, or
+# None for a folder.
+Files = dict[str, Path | bytes | str | None]
 
 
 def output_of(*words: str | Path) -> str:
@@ -69,8 +86,8 @@ def archive(files: Files, folders: bool = True) -> bytes:
             entry.mtime = int(os.environ.get("SOURCE_DATE_EPOCH", "0"))
             if source is None:
                 entry.type, entry.mode = tarfile.DIRTYPE, 0o1777 if name == "tmp" else 0o755
-                if name == "var/lib/lance":
-                    entry.uid = entry.gid = USER
+                if name in DATA_FOLDERS:
+                    entry.mode = 0o777
             elif isinstance(source, str):
                 entry.type, entry.linkname = tarfile.SYMTYPE, source
             elif isinstance(source, Path):
@@ -78,6 +95,8 @@ def archive(files: Files, folders: bool = True) -> bytes:
                 entry.mode = 0o755 if source.stat().st_mode & 0o100 else 0o644
             else:
                 content = source
+            if name in DATA_FOLDERS or name.startswith("etc/confluent/docker"):
+                entry.uid = entry.gid = USER
             entry.size = len(content)
             tar.addfile(entry, io.BytesIO(content))
     return packed.getvalue()
@@ -122,6 +141,7 @@ def system_files(programs: list[Path], system: Debian) -> Files:
     authorities = sorted((system.root / "usr/share/ca-certificates/mozilla").iterdir())
     return files | package_records(files, system) | {
         "bin": "usr/bin", "lib": "usr/lib", "lib64": "usr/lib64", "tmp/.keep": b"",
+        "usr/bin/awk": "mawk", "usr/bin/nc": "nc.openbsd", "usr/sbin": None,
         "etc/os-release": system.root / "etc/os-release",
         "etc/debian_version": system.root / "etc/debian_version",
         "etc/passwd": f"root:x:0:0::/:/bin/sh\nlance:x:{USER}:{USER}::/:/bin/sh\n".encode(),
@@ -170,14 +190,36 @@ def version_of(programs: Path, system: Debian = THIS_MACHINE) -> str:
     return output_of(*system.emulator, programs / "lance", "--version").split()[1]
 
 
-def lance_image(programs: Path, level: int = 6, system: Debian = THIS_MACHINE) -> bytes:
-    binaries, version = [programs / "lance", programs / "lnc"], version_of(programs, system)
+def kafka_paths() -> Files:
+    """The function returns what compose files and Testcontainers expect in Kafka's images."""
+    files: Files = dict.fromkeys(DATA_FOLDERS)
+    for tool in KAFKA_TOOLS:
+        script = f"{SCRIPTS}/kafka-{'topics' if tool == 'topics' else 'tool'}"
+        for folder in ("usr/bin", "opt/kafka/bin", "opt/bitnami/kafka/bin"):
+            files[f"{folder}/kafka-{tool}"] = files[f"{folder}/kafka-{tool}.sh"] = script
+    for path in ("etc/kafka/docker/run", "etc/confluent/docker/launch", "usr/bin/start-kafka.sh",
+                 "opt/bitnami/scripts/kafka/run.sh"):
+        files[path] = f"{SCRIPTS}/start"
+    for step in ("bash-config", "configure", "ensure"):
+        files[f"etc/confluent/docker/{step}"] = HERE / "image/confluent-step"
+    return files | {"etc/confluent/docker/run": f"{SCRIPTS}/confluent-run",
+                    "opt/bitnami/scripts/kafka/entrypoint.sh": f"{SCRIPTS}/entrypoint",
+                    "usr/bin/cub": f"{SCRIPTS}/kafka-tool"}
+
+
+def lance_layers(programs: Path, system: Debian) -> list[Files]:
+    binaries = [programs / "lance", programs / "lnc"]
     own: Files = {f"usr/bin/{path.name}": path for path in binaries}
-    own |= {f"usr/share/lance/jobs/{path.name}": path for path in (HERE / "jobs").iterdir()}
-    own |= {"usr/share/doc/lance/LICENSE": HERE.parent / "LICENSE", "var/lib/lance/.keep": b""}
-    return image(f"lance:{version}", [system_files(binaries, system), own], {
-        "User": f"{USER}:{USER}", "Entrypoint": ["/usr/bin/lance"], "Env": [f"PATH={SYSTEM_PATH}"],
-        "WorkingDir": "/var/lib/lance",
+    own |= {f"usr/share/lance/{folder}/{path.name}": path
+            for folder in ("jobs", "image") for path in (HERE / folder).iterdir()}
+    own |= {"usr/share/doc/lance/LICENSE": HERE.parent / "LICENSE",
+            "usr/local/bin/lnc": f"{SCRIPTS}/lnc"}
+    return [system_files(binaries, system), own | kafka_paths()]
+
+
+def lance_image(programs: Path, level: int = 6, system: Debian = THIS_MACHINE) -> bytes:
+    version = version_of(programs, system)
+    return image(f"lance:{version}", lance_layers(programs, system), CONFIG | {
         "Labels": {"org.opencontainers.image.title": "LANCE",
                    "org.opencontainers.image.version": version}}, level, system)
 
@@ -196,6 +238,8 @@ def main() -> None:
     parser.add_argument("--version", help="version in the file names; default: that of lance")
     parser.add_argument("--arm64", type=Path, metavar="SYSROOT",
                         help="the programs are cross-compiled: write only the image, from SYSROOT")
+    parser.add_argument("--unpacked", action="store_true",
+                        help="write only the image's files into the directory, for the Dockerfile")
     chosen = parser.parse_args()
     system = Debian(chosen.arm64.resolve()) if chosen.arm64 else THIS_MACHINE
     programs = chosen.programs.resolve()
@@ -203,6 +247,10 @@ def main() -> None:
         parser.error(f"{programs} does not have both lance and lnc")
     name = f"lance-{chosen.version or version_of(programs, system)}"
     chosen.output.mkdir(parents=True, exist_ok=True)
+    if chosen.unpacked:
+        for layer in lance_layers(programs, system):
+            subprocess.run(["tar", "-xp", "-C", chosen.output], input=archive(layer), check=True)
+        return
     machine = "aarch64" if chosen.arm64 else os.uname().machine
     (chosen.output / f"{name}-{machine}.oci.tar").write_bytes(lance_image(programs, system=system))
     if not chosen.arm64:

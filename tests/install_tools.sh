@@ -121,6 +121,18 @@ install_caf_sources() {
   tar -x -C "$tools/caf" --strip-components=1 -f actor-framework_0.17*.orig.tar.*
 }
 
+# The packages are only unpacked, because their installation would start a daemon.
+install_docker() {
+  local package
+  rm -rf "$tools/docker"
+  apt_with deb "" download docker.io containerd runc tini iptables libdevmapper1.02.1 libip4tc2 \
+    libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11
+  for package in *.deb; do dpkg-deb --extract "$package" "$tools/docker"; done
+  ln -s xtables-nft-multi "$tools/docker/usr/sbin/iptables"
+  micromamba create -q -y --always-copy -p "$PWD/compose" -c conda-forge docker-compose
+  cp "$(find compose -type f -name docker-compose -print -quit)" "$tools/docker/usr/bin/"
+}
+
 is_present() { # tool
   case $1 in
   go) at_least go1.26 "$(env go env GOVERSION)" ;;
@@ -129,6 +141,7 @@ is_present() { # tool
   prometheus) ls "$tools"/{prometheus,promtool} ;;
   schemas) ls "$tools/python" "$tools"/kubernetes/{default,{servicemonitors,prometheusrules}-crd}.json ;;
   cert_manager_schema) ls "$tools"/kubernetes/cert-manager.* ;;
+  docker) ls "$tools/docker/usr/bin/docker-compose" ;;
   caf_sources) ls "$tools/caf/libcaf_core" ;;
   *) [ -x "$tools/${1//_/-}" ] ;;
   esac &>/dev/null

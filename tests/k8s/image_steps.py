@@ -19,7 +19,7 @@ import tempfile
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DOCKERFILE = os.path.join(ROOT, "k8s", "Dockerfile")
 MIRROR = "http://deb.debian.org/debian"
-RELEASE = {"debian:12": "bookworm", "debian:12-slim": "bookworm"}
+RELEASE = {"debian:12": "bookworm"}
 SKIP = 77
 NAMESPACES = ["unshare", "--mount", "--pid", "--fork", "--kill-child"]
 
@@ -44,7 +44,11 @@ class Stage:
     """A root directory, and what the instructions so far have said about it."""
 
     def __init__(self, root, pristine, cache):
-        run("cp", "-a", pristine, root)
+        if pristine:
+            run("cp", "-a", pristine, root)
+        else:  # FROM scratch has only the mount points that a container runtime adds.
+            run("mkdir", "-p", *(os.path.join(root, each) for each in ("proc", "dev", "etc")))
+            run("touch", os.path.join(root, "etc/resolv.conf"))
         self.root, self.cache = root, cache
         self.directory, self.user, self.entry = "/", None, None
 
@@ -79,7 +83,7 @@ class Stage:
                 run("tar", "-C", self.path(target), "-xf", self.path("../source.tar"))
                 os.unlink(self.path("../source.tar"))
             elif each.endswith("/"):
-                shutil.copytree(os.path.join(source, each.lstrip("/")), self.path(target), dirs_exist_ok=True)
+                run("cp", "-a", os.path.join(source, each.lstrip("/"), "."), self.path(target))
             else:
                 shutil.copy2(os.path.join(source, each.lstrip("/")), self.path(target))
 
@@ -95,10 +99,11 @@ def build(place, cache):
         print("==", word, rest, flush=True)
         words = rest.split()
         if word == "FROM":
-            if RELEASE[words[0]] != "bookworm":
+            empty = words[0] == "scratch"
+            if not empty and RELEASE[words[0]] != "bookworm":
                 sys.exit(f"no Debian for {words[0]}")
             name = words[2] if len(words) > 2 else str(len(stages))
-            stage = stages[name] = Stage(os.path.join(place, name), pristine, cache)
+            stage = stages[name] = Stage(os.path.join(place, name), None if empty else pristine, cache)
         elif word == "WORKDIR":
             stage.directory = rest
             os.makedirs(stage.path("."), exist_ok=True)
@@ -106,8 +111,8 @@ def build(place, cache):
             stage.copy(words, stages)
         elif word == "RUN":
             stage.inside(rest)
-        elif word == "ARG":
-            pass  # none is given
+        elif word in ("ARG", "ENV", "HEALTHCHECK"):
+            pass  # No argument is given, and `./dev containers` tests the other two.
         elif word == "USER":
             stage.user = rest
         elif word == "ENTRYPOINT":

@@ -9,6 +9,7 @@ import sys
 import unittest
 
 from tests.k8s import rendered, seccomp_profile
+from tests.k8s.sandbox import package
 from tests.system.lib import harness
 
 SCHEMAS = os.path.join(rendered.TOOLS, "python")
@@ -296,28 +297,19 @@ class Image(harness.Test):
         with open(cls.path, encoding="ascii") as file:
             cls.text = file.read()
 
-    def test_it_is_built_by_the_usual_commands(self):
-        _, build, _ = self.text.split("\nFROM ")
-        commands = re.findall(r"(?m)^RUN (.*)$", build)
-        self.assertEqual(commands, ["./dev setup programs", "./dev build release lance lnc"])
-
-    def test_it_has_every_library_that_the_programs_link(self):
-        installed = set(re.search(r"no-install-recommends \\\n(.*?)&&", self.text, re.S)[1]
-                        .replace("\\", " ").split())
-        libraries = set()
-        for program in ("lance", "lnc"):
-            told = subprocess.run(["ldd", harness.program(program)], capture_output=True, text=True,
-                                  check=True).stdout
-            libraries |= {os.path.realpath(path) for path in re.findall(r"=> (/\S+)", told)}
-        # Debian 12 notes some of them below /lib, which is a link to /usr/lib.
-        either = [path.removeprefix("/usr") for path in libraries] + sorted(libraries)
-        told = subprocess.run(["dpkg-query", "-S", *either], capture_output=True, text=True,
-                              check=False).stdout
-        needed = {line.split(":")[0] for line in told.splitlines()}
-        self.assertEqual(len(told.splitlines()), len(libraries), told)
-        needed.add("libcurl4")  # The programs load it when a schema registry is configured.
-        needed.add("libexpat1")  # The server loads it when a bucket is configured.
-        self.assertEqual(needed - {"libc6", "libgcc-s1"}, installed - {"ca-certificates", "curl", "jq", "openssl"})
+    def test_it_has_the_files_and_settings_of_the_packaged_image(self):
+        _, build, final = self.text.split("\nFROM ")
+        self.assertIn("./dev build release lance lnc && python3 -B k8s/package.py", build)
+        config = dict(package.CONFIG)
+        health = config.pop("Healthcheck")
+        self.assertEqual(final.splitlines(), [
+            "scratch", "COPY --from=build /image/ /", "ENV " + " ".join(config.pop("Env")),
+            "USER " + config.pop("User"), "WORKDIR " + config.pop("WorkingDir"),
+            f"HEALTHCHECK --interval={health['Interval'] // 10**9}s "
+            f"--start-period={health['StartPeriod'] // 10**9}s --retries={health['Retries']} "
+            f"CMD {json.dumps(health['Test'][1:])}",
+            "ENTRYPOINT " + json.dumps(config.pop("Entrypoint"))])
+        self.assertEqual(config, {})
 
     def test_a_linter_has_nothing_to_say(self):
         linter = rendered.tool("hadolint")
