@@ -294,7 +294,7 @@ class Registry(WithRegistry):
         self.assertIn("certificate", self.consume("t", *login, code=1).errors)
         self.assertIn("status 401", self.consume("t", *login, "--registry-ca", cert, code=4).errors)
         self.page_of("t", lambda page: "status 401" in page["records"][0]["value"]["schema"]["error"])
-        password.write_text("se:cret\n")
+        password.write_text("se:cret \r\n", encoding="utf-16")
         self.assertEqual(self.consume("t", *login, "--registry-ca", cert).json_lines(),
                          [{"name": "n0", "age": 0}])
         self.page_of("t", lambda page: "json" in page["records"][0]["value"])
