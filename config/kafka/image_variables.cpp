@@ -131,12 +131,13 @@ void reject_commands(broker_settings& to) {
     if (contains_any(setting.value, {"_{HOSTNAME_COMMAND}", "_{PORT_COMMAND}"}))
       to.reject(name, why + "replace _{..._COMMAND} with its result");
   const auto id = to.first_of({"broker.id", "node.id"});
-  for (const auto& [command, name] : name_pairs{
-           {"hostname.command", to.first_of({"advertised.host.name", "advertised.listeners"})},
-           {"broker.id.command", id},
-           {"node.id.command", id},
-           {"rack.command", "broker.rack"},
-           {"controller.quorum.voters.command", "controller.quorum.voters"}})
+  for (const auto& [command, name] :
+       name_pairs{{"hostname.command",
+                   to.first_of({"advertised.host.name", "listeners", "advertised.listeners"})},
+                  {"broker.id.command", id},
+                  {"node.id.command", id},
+                  {"rack.command", "broker.rack"},
+                  {"controller.quorum.voters.command", "controller.quorum.voters"}})
     if (to.has(command) && !to.has(name)) {
       auto variable = upper_case(name);
       std::ranges::replace(variable, '.', '_');

@@ -14,8 +14,8 @@ users_of_modules(const std::vector<runtime::jaas_config>& modules) {
   std::map<std::string, std::string> passwords; // The first module that has a user decides.
   for (const auto& each : modules) {
     if (!each.login_module.starts_with("org.apache.kafka.common.security."))
-      return tl::unexpected{"has a login module that LANCE cannot run: use "
-                            "org.apache.kafka.common.security.plain.PlainLoginModule"};
+      return tl::unexpected<std::string>{"has a login module that LANCE cannot run: use "
+                                         "org.apache.kafka.common.security.plain.PlainLoginModule"};
     if (!each.login_module.ends_with(".PlainLoginModule"))
       continue;
     for (const auto& [option, password] : each.options)
@@ -25,7 +25,8 @@ users_of_modules(const std::vector<runtime::jaas_config>& modules) {
   std::vector<plain_user> users;
   for (const auto& [name, password] : passwords) {
     if (name.empty() || password.empty() || (name + password).find('\0') != std::string::npos)
-      return tl::unexpected{"has a user whose name or password is empty or has a zero character"};
+      return tl::unexpected<std::string>{
+          "has a user whose name or password is empty or has a zero character"};
     users.push_back({name, password});
   }
   return users;
@@ -61,8 +62,9 @@ tl::expected<std::vector<plain_user>, std::string> read_jaas_users(const std::st
 tl::expected<std::vector<plain_user>, std::string> parse_jaas_users(std::string_view entry) {
   const auto parsed = runtime::parse_jaas_config(entry);
   if (!parsed)
-    return tl::unexpected{R"(must be MODULE required user_NAME="PASSWORD"; with the semicolon, )"
-                          "and with a backslash as the last character of each continued line"};
+    return tl::unexpected<std::string>{
+        R"(must be MODULE required user_NAME="PASSWORD"; with the semicolon, )"
+        "and with a backslash as the last character of each continued line"};
   return users_of_modules({*parsed});
 }
 

@@ -18,7 +18,7 @@ bool is_harmless(const std::string& name, const std::string& value) {
                           "quota.window.", "retention.check.interval"}) ||
       ends_with_any(name, {"endpoint.identification.algorithm", "manager.algorithm", "ssl.protocol",
                            "secure.random.implementation", "security.protocol", "sasl.username",
-                           "sasl.password"}))
+                           "sasl.password", "topic.replicas", "replication.factor"}))
     return true;
   // These are translated wherever they have an effect in Kafka.
   if (ends_with_any(name,
