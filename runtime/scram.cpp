@@ -119,10 +119,12 @@ std::array<std::byte, Size> as_array(byte_view bytes) noexcept {
 
 template <std::size_t Size>
 void derive(byte_view salted, scram_password& to) {
-  if (salted.size() != Size)
+  if (salted.empty() || salted.size() > Size)
     return;
-  to.stored = as_text(hash_of(keyed_hash(as_array<Size>(salted), "Client Key")));
-  to.server = as_text(keyed_hash(as_array<Size>(salted), "Server Key"));
+  std::array<std::byte, Size> key{}; // Kafka accepts a shorter key, which HMAC pads with zeros.
+  std::ranges::copy(salted, key.begin());
+  to.stored = as_text(hash_of(keyed_hash(key, "Client Key")));
+  to.server = as_text(keyed_hash(key, "Server Key"));
 }
 
 template <std::size_t Size>

@@ -168,7 +168,7 @@ password_changes(request_context& host, const alter_user_scram_credentials_reque
       one = {{},
              error_code::unacceptable_credential,
              "a password needs 4096 to 16384 iterations, a salt of 1 to 255 bytes, and a salted "
-             "password as long as the hash"};
+             "password of 1 byte up to the length of the hash"};
   }
   co_return all;
 }

@@ -61,8 +61,10 @@ TEST_CASE("scram: a password as text, and its bounds") {
     CHECK_FALSE(scram_password_from(scram_hash::sha_512, text.substr(0, cut)));
   CHECK_FALSE(scram_password_from(scram_hash::sha_512, text + "0"));
   for (const auto& wrong : {make(4095, 9, 64), make(16'385, 9, 64), make(4096, 0, 64),
-                            make(4096, 256, 64), make(4096, 9, 32)})
+                            make(4096, 256, 64), make(4096, 9, 0)})
     CHECK_FALSE(wrong);
+  CHECK(make(8192, 255, 18).value() == password);
+  CHECK_FALSE(make_scram_password(scram_hash::sha_256, 4096, as_bytes("salt"), salted));
 }
 
 TEST_CASE("scram: keys as text") {
