@@ -33,7 +33,8 @@ PARTS = {
     "start": ["bench --only start --check"],
     "racks": ["kafka --racks"],
     "differences": ["kafka --differences"],
-    "suites": ["kafka --suite kgo", "kafka --suite librdkafka", "kafka --suite kafka-python"],
+    "suites": ["kafka --suite kgo", "kafka --suite librdkafka", "kafka --suite kafka-python",
+               "kafka --suite sarama", "kafka --suite kafka-go"],
     "frameworks": ["kafka --frameworks --nodes 3"],
     "mirrors": ["kafka --mirror", "bench --only mirror --check",
                 *(f"procedures --minutes 10 --source {source} --every-step"

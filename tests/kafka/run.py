@@ -28,7 +28,8 @@ import sys
 import time
 
 from tests.kafka import (brokers, churn, client_run, client_scene, delay, elections, frameworks,
-                         interrupted_reads, mirror_trials, racks, remote_reads, speed, suites, tools)
+                         go_suites, interrupted_reads, mirror_trials, racks, remote_reads, speed,
+                         suites, tools)
 from tests.kafka.differ import certificate_scene, compare, login_scenes, side, tiering_scenes
 from tests.system.lib import harness, keyed_topic
 
@@ -66,7 +67,7 @@ def arguments(words):
     parser.add_argument("--interrupted", metavar="NAMES", nargs="?",
                         const=",".join(interrupted_reads.READERS),
                         help="readers meet a corrupted batch, a moved leader and a deletion")
-    parser.add_argument("--suite", choices=suites.ALL, help="a client's own tests")
+    parser.add_argument("--suite", choices=[*suites.ALL, *go_suites.ALL], help="a client's own tests")
     parser.add_argument("--differences", metavar="SCENES", nargs="?", const="",
                         help="the same requests to LANCE and Apache Kafka; SCENES is a pattern")
     parser.add_argument("--speed", action="store_true", help="beside Apache Kafka, in turns")
@@ -97,6 +98,9 @@ def arguments(words):
         if names and (given.bootstrap or given.secure or given.reference is not None):
             parser.error(f"--{flag} starts its nodes itself: leave out --bootstrap, --secure and "
                          "--reference")
+    if given.suite in go_suites.ALL and (given.bootstrap or given.secure or given.nodes != 1):
+        parser.error(f"--suite {given.suite} starts the brokers of its compose file: leave out "
+                     "--bootstrap, --secure and --nodes")
     own = given.faults or given.delay or given.secure or given.reference is not None
     if given.bootstrap and own:
         parser.error("--bootstrap takes the broker as it is: leave out --faults, --delay, --secure "
@@ -243,6 +247,9 @@ def run_differences(given):
 
 
 def run_suite(given):
+    if given.suite in go_suites.ALL:
+        jars = "" if given.reference is None else tools.kafka_jars(given.reference or None)
+        return 1 if go_suites.run(given.suite, jars) else 0
     with broker_of(given) as broker:
         faults = suites.run(given.suite, broker.servers, given.reference is not None,
                             lambda: broker_of(given, nodes=3))

@@ -6,6 +6,7 @@ share groups. A line of a list has a test, its standing, and a reason:
     pass      in the base, and on the allow-list: it must pass
     missing   in the base, and LANCE does not pass it yet
     extra     its source uses such a feature, and it is on the allow-list all the same
+    racy      it is on the allow-list; against Apache Kafka its result depends on timing
     cluster   it is on the allow-list, and runs on three nodes; Apache Kafka has only one here
     feature   its source uses such a feature; it is not run
     kafka     it fails or skips itself against Apache Kafka
@@ -18,8 +19,8 @@ import os
 FOLDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "suite_lists")
 PASSED = "passed"
 BASE = ("pass", "missing")
-ALLOW_LIST = ("pass", "extra", "cluster")
-STANDINGS = ("pass", "missing", "extra", "cluster", "feature", "kafka")
+ALLOW_LIST = ("pass", "extra", "racy", "cluster")
+STANDINGS = ("pass", "missing", "extra", "racy", "cluster", "feature", "kafka")
 
 
 class SuiteList:

@@ -33,6 +33,12 @@ class Verdict(unittest.TestCase):
         for results in (LANCE, KAFKA | {"e": "passed"}, KAFKA | {"new": "passed"}):
             self.assertEqual(len(LISTED.judge(results, reference=True)[1]), 1)
 
+    def test_a_racy_test_may_fail_only_against_kafka(self):
+        listed = SuiteList("suite", "a racy reads too early")
+        for result in ("passed", "failed"):
+            self.assertEqual(listed.judge({"a": result}, reference=True)[1], [])
+        self.assertEqual(len(listed.judge({"a": "failed"}, reference=False)[1]), 1)
+
     def test_a_faulty_list_is_refused(self):
         for text in ("a missing", "a passes", "a pass\na pass"):
             self.assertRaises(ValueError, SuiteList, "suite", text)

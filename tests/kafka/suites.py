@@ -29,6 +29,7 @@ class SpawnedService:
 # Of topics that are created automatically, as the suites' own configurations of Kafka say.
 PARTITIONS = {"kgo": 1, "librdkafka": 4, "kafka-python": 4}
 RESULTS = {"PASS": PASSED, "PASSED": PASSED, "SKIP": "skipped", "SKIPPED": "skipped"}
+GO_RESULT = r"^--- (?P<result>PASS|FAIL|SKIP): (?P<test>\w+)"
 
 
 def results_in(output, pattern):
@@ -68,7 +69,7 @@ def kgo(servers, left_out):
          "|".join(f"^{test}$" for test in left_out)], place,
         {"KGO_SEEDS": servers, "KGO_TEST_RF": "1", "KGO_TEST_RECORDS": "10000",
          "KGO_LOG_LEVEL": "none"}, 1300)
-    return output, results_in(output, r"^--- (?P<result>PASS|FAIL|SKIP): (?P<test>\w+)")
+    return output, results_in(output, GO_RESULT)
 
 
 def install_librdkafka(place):
@@ -170,9 +171,14 @@ def run(name, servers, reference, three_nodes):
         with three_nodes() as cluster:
             more_output, more = ALL[name](cluster.servers, sorted(set(listed.standings) - set(wanted)))
         output, results = output + more_output, results | more
+    return report(name, reference, output, results)
+
+
+def report(name, reference, output, results):
+    """Saves the suite's output. Returns the faults, and prints them."""
     kept = os.path.abspath(os.path.join(tools.PLACE, f"{name}-{'kafka' if reference else 'lance'}.log"))
     with open(kept, "w", encoding="utf-8") as file:
         file.write(output)
-    report, faults = listed.judge(results, reference)
-    print("\n".join([*report, *faults, f"the suite's own output: {kept}"]))
+    lines, faults = SuiteList.read(name).judge(results, reference)
+    print("\n".join([*lines, *faults, f"the suite's own output: {kept}"]))
     return faults

@@ -37,7 +37,7 @@ struct resized_topic {
     REQUIRE(places.apply(factor_to_settle(topics, at(partition), at(partition).replicas).value()));
   }
 
-  metadata topics{metadata_limits{2, wire::topic_replicas_max}};
+  metadata topics{topic_policy{}, metadata_limits{2, wire::topic_replicas_max}};
   topology places;
   std::vector<node_id> three{node_id{1}, node_id{2}, node_id{3}};
 };
