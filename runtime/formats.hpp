@@ -61,10 +61,11 @@
 //                          term queries, which nodes send to those that read this level
 //                          urgent appends, which followers take on a full disk
 //                          the setting `lance.retention.rule` of topics
-//                          replication factors of single partitions
-//                          mirrors: the source's offset beside a committed one, further kinds of
-//                          marks, the step `quieting` before `sealing`, and reports of forwarders
-//                          the entry with a source's choice for tokens without groups
+//                          consumer groups: their settings, and members of both of Kafka's
+//                          protocols replication factors of single partitions mirrors: the source's
+//                          offset beside a committed one, further kinds of marks, the step
+//                          `quieting` before `sealing`, and reports of forwarders the entry with a
+//                          source's choice for tokens without groups
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 //
@@ -82,6 +83,8 @@ namespace lance::runtime {
 inline constexpr std::uint32_t recovery_level = 6;
 inline constexpr std::uint32_t migration_level = 6;
 inline constexpr std::uint32_t partition_factor_level = 6;
+inline constexpr std::uint32_t group_configs_level = 6;
+inline constexpr std::uint32_t mixed_groups_level = 6;
 inline constexpr std::uint32_t term_queries_level = 6;
 inline constexpr std::uint32_t urgent_appends_level = 6;
 /// The lookup of the newest record takes the record at which it starts.

@@ -114,6 +114,8 @@ std::string_view name_of(command code) noexcept {
       {describe_storage, "describe_storage"},
       {get_node_reports, "get_node_reports"},
       {node_reports, "node_reports"},
+      {get_group_config, "get_group_config"},
+      {set_group_config, "set_group_config"},
       {delete_group_positions, "delete_group_positions"},
       {describe_producers, "describe_producers"},
       {transaction_request, "transaction_request"},

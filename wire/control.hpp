@@ -100,6 +100,8 @@ enum class command : std::uint8_t {
   mirror_log = 0x6a,
   mirror_groups = 0x6b,
   import_transaction = 0x6c,
+  get_group_config = 0x6d, ///< wire/group_config.hpp has the payloads of these two.
+  set_group_config = 0x6e,
   delete_group_positions = 0x70, ///< payload as get_group_positions'
   transaction_request = 0x71,    ///< wire/transaction_commands.hpp has these payloads.
   join_transaction = 0x72,       ///< Only nodes send it.

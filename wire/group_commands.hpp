@@ -301,9 +301,11 @@ struct group_summary {
 struct group_list {
   std::uint32_t logs = 0; ///< that groups are spread over; 0: there was never a group
   std::vector<group_summary> groups{};
+  std::vector<std::string> configured{}; ///< names with settings, whether the group exists or not
   static void layout(auto& self, auto& io) {
     io("logs", self.logs);
     io("groups", self.groups);
+    io("configured", self.configured, {.sparse = true});
   }
   friend bool operator==(const group_list&, const group_list&) = default;
 };
@@ -388,6 +390,9 @@ struct group_description {
   std::string committer{}; ///< protocol of the last commit: "kafka", "lwp"; empty: not known
   std::uint64_t missed_records = 0; ///< The count includes the gaps that the list leaves out.
   std::vector<group_gap> gaps{};    ///< The newest gap is first.
+  // The group's own settings; 0: not set.
+  std::uint32_t consumer_session_timeout_ms = 0;
+  std::uint32_t consumer_heartbeat_interval_ms = 0;
   static void layout(auto& self, auto& io) {
     io("name", self.name);
     io("coordinator", self.coordinator);
@@ -403,6 +408,8 @@ struct group_description {
     io("committer", self.committer, {.sparse = true});
     io("missed_records", self.missed_records, {.sparse = true});
     io("gaps", self.gaps, {.sparse = true});
+    io("consumer_session_timeout_ms", self.consumer_session_timeout_ms, {.sparse = true});
+    io("consumer_heartbeat_interval_ms", self.consumer_heartbeat_interval_ms, {.sparse = true});
   }
   friend bool operator==(const group_description&, const group_description&) = default;
 };

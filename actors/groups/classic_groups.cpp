@@ -71,6 +71,18 @@ bool classic_groups::release(std::string_view group) {
   return true;
 }
 
+void classic_groups::hand_over(const std::string& group) {
+  if (const auto before = led_.extract(group))
+    for (const auto& [ticket, then] : before.mapped().waiting)
+      then({.ticket = ticket, .error = error_code::rebalance_in_progress});
+}
+
+void classic_groups::resume(const std::string& group) {
+  if (const auto* state = table_.find(group);
+      state != nullptr && state->classic && state->has_members())
+    (void)lead(group);
+}
+
 classic_groups::led_group& classic_groups::lead(const std::string& group) {
   const auto known = led_.find(group);
   if (known != led_.end())
@@ -203,9 +215,7 @@ void classic_groups::written(const std::string& group, const journal_writer::out
 // With what the table has. All that wait ask again.
 void classic_groups::begin_anew(const std::string& group, error_code why) {
   auto before = led_.extract(group);
-  if (const auto* state = table_.find(group);
-      state != nullptr && state->classic && state->has_members())
-    (void)lead(group);
+  resume(group);
   for (const auto& [ticket, then] : before.mapped().waiting)
     then({.ticket = ticket, .error = why});
 }

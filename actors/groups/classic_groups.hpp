@@ -57,6 +57,15 @@ class classic_groups {
   [[nodiscard]] std::size_t uncommitted_bytes() const;
   /// The group goes, or changes its kind. False: not now, a change of it is under way.
   bool release(std::string_view group);
+  /// The group becomes a mixed one. The clients that wait are told to join again.
+  void hand_over(const std::string& group);
+
+  // Mixed groups share the list of announced member ids.
+  [[nodiscard]] bool has_stale_id(const std::string& group,
+                                  const cluster::classic_join& join) const;
+  void note_answer(const cluster::classic_answer& answer);
+  /// Coordinates the group from now on, if the table has it as a classic one with members.
+  void resume(const std::string& group);
 
  private:
   struct led_group {
@@ -66,9 +75,6 @@ class classic_groups {
   };
 
   led_group& lead(const std::string& group);
-  [[nodiscard]] bool has_stale_id(const std::string& group,
-                                  const cluster::classic_join& join) const;
-  void note_answer(const cluster::classic_answer& answer);
   void pump(const std::string& group);
   void write(const std::string& group, cluster::classic_row row);
   void written(const std::string& group, const journal_writer::outcome& what);

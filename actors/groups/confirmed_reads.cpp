@@ -13,6 +13,8 @@ bool confirmed_reads::reads_table(const control_request& request) {
   switch (request.code) {
   case wire::command::get_group_positions:
   case wire::command::describe_group:
+  case wire::command::get_group_config:
+  case wire::command::set_group_config: // It is validated against the stored settings.
   case wire::command::list_groups:
   case wire::command::list_transactions:
   case wire::command::describe_transaction:

@@ -21,9 +21,6 @@ constexpr std::int32_t joins = 0;
 constexpr std::int32_t leaves = -1;
 constexpr std::int32_t restarts = -2;
 
-/// As Kafka's clients have it (max.poll.interval.ms).
-constexpr std::uint32_t usual_rebalance_timeout_ms = 5 * 60 * 1'000;
-
 /// From this size on a group collects joins that follow each other closely. Each entry has the
 /// whole row, so one entry for each member would cost the square of their number.
 constexpr std::size_t batching_members_min = 32;
@@ -97,16 +94,20 @@ void hear(consumer_member& member, const wire::classic_group_request& asked,
 
 } // namespace
 
-void group_log::handle_consumer(const reply_address& to, const wire::classic_group_request& asked,
-                                const caller* who) {
+void group_log::handle_consumer(const control_request& request,
+                                const wire::classic_group_request& asked) {
+  const auto& to = request.from;
   const auto& group = asked.group;
   if (asked.key == consumer_group_describe_request::api.key) {
     const auto known = led_.find(group);
-    static const consumer_members none;
+    const auto* state = table_.find(group);
+    const auto in_version = static_cast<std::int16_t>(asked.version > 0);
     return host_.reply(to, command::group_reply,
-                       describe_consumers(group, table_.find(group),
-                                          known == led_.end() ? none : known->second.consumers,
-                                          topics_));
+                       known == led_.end()
+                           ? describe_consumers(group, state, {}, {}, topics_, in_version)
+                           : describe_consumers(group, state, known->second.consumers,
+                                                known->second.classic.known(), topics_,
+                                                in_version));
   }
   const auto told = kafka_message<consumer_group_heartbeat_request>(asked);
   if (!told)
@@ -121,9 +122,9 @@ void group_log::handle_consumer(const reply_address& to, const wire::classic_gro
   if (!has_extensions() && !told->subscribed_topic_regex.value_or("").empty())
     return refuse(to, errc::not_leader); // this node is about to hear that the upgrade is finished
   if (told->member_epoch == joins)
-    return join_consumer(to, asked, *told, who);
+    return join_consumer(request, asked, *told);
   if (told->member_epoch > joins)
-    return hear_consumer(to, asked, *told, who);
+    return hear_consumer(to, asked, *told, request.who.get());
   if (told->member_epoch == leaves || told->member_epoch == restarts)
     return release_consumer(to, asked, *told);
   refuse_consumer(to, error_code::invalid_request, "there is no such member epoch");
@@ -212,8 +213,10 @@ bool group_log::match_pattern(consumer_member& member, const caller* who) {
 
 // -- joining ---------------------------------------------------------------------------------
 
-void group_log::join_consumer(const reply_address& to, const wire::classic_group_request& asked,
-                              const consumer_group_heartbeat_request& told, const caller* who) {
+void group_log::join_consumer(const control_request& request,
+                              const wire::classic_group_request& asked,
+                              const consumer_group_heartbeat_request& told) {
+  const auto& to = request.from;
   const auto& group = asked.group;
   const auto id = told.member_id.empty() ? random_digits() : std::string{told.member_id};
   const auto strategy = strategy_of(told.server_assignor);
@@ -227,9 +230,7 @@ void group_log::join_consumer(const reply_address& to, const wire::classic_group
     return refuse_consumer(to, error_code::unsupported_assignor,
                            "the assignors are uniform and range");
   if (classic_.has_members(group))
-    return refuse_consumer(to, error_code::group_id_not_found,
-                           "members of this consumer group speak Kafka's classic protocol: stop "
-                           "them first, or set group.protocol=classic");
+    return make_mixed(request, group, *strategy);
   if (!classic_.release(group)) // its last member is leaving
     return refuse(to, errc::rebalancing);
   if (!led_.contains(group) && led_.size() >= cluster::groups_max)
@@ -257,10 +258,10 @@ void group_log::join_consumer(const reply_address& to, const wire::classic_group
     return refuse(to, errc::throttled);
   auto& member = one.consumers[id];
   member = std::move(joining);
-  member.rebalance_timeout_ms = settings_.session_timeout_ms;
+  member.rebalance_timeout_ms = session_timeout_of(group);
   hear(member, asked, told, now_ns_);
   report_held(member, id, state, told);
-  (void)match_pattern(member, who);
+  (void)match_pattern(member, request.who.get());
   if (has_place || !is_batching(group, one))
     return seat_consumer(group, one, id, *strategy, &to);
   member.awaits_seat = one.batch_due = true;
@@ -310,7 +311,7 @@ void group_log::seat_consumer(const std::string& group, led_group& one, const st
   wanted.member = name;
   wanted.process = process_of(id);
   wanted.is_static = member.instance.has_value();
-  wanted.session_timeout_ms = settings_.session_timeout_ms;
+  wanted.session_timeout_ms = session_timeout_of(group);
   wanted.topics = topics;
   if (first) // else the group has one
     wanted.strategy = strategy;
@@ -456,6 +457,10 @@ void group_log::hear_consumer(const reply_address& to, const wire::classic_group
       member.awaits_seat = true;
     }
   }
+  // A changed session timeout enters the row without a rebalance.
+  if (seat != nullptr && seat->number == member.number && !matches_pending(member) &&
+      seat->session_timeout_ms != session_timeout_of(group))
+    member.awaits_seat = true;
   one.batch_due = one.batch_due || member.awaits_seat;
   if (seat == nullptr) // none of its topics exists, or it waits for the next batch
     return reply_consumer(to, group, one, id, false);
@@ -486,7 +491,7 @@ void group_log::hear_consumer(const reply_address& to, const wire::classic_group
   // Clients repeat their report after this error. Every other response is a usual one, and carries
   // the assignment.
   const bool lacks_report =
-      loses && owes_report(member, before->revoke, now_ns_, settings_.session_timeout_ms);
+      loses && owes_report(member, before->revoke, now_ns_, seat->session_timeout_ms);
   if (std::exchange(member.report_due, false) && lacks_report)
     return refuse_consumer(to, error_code::coordinator_not_available,
                            "the coordinator of the consumer group has to hear which partitions "
@@ -511,8 +516,12 @@ void group_log::reply_consumer(const reply_address& to, const std::string& group
   auto status = seat == nullptr ? result<cluster::heartbeat_reply>{cluster::heartbeat_reply{}}
                                 : one.core.status_of(seat->number);
   consumer_status told{.member_id = id};
-  told.heartbeat_ms = consumer_heartbeat_ms(matches_pending(member) && status->assigned.empty(),
-                                            settings_.heartbeat_ms, settings_.session_timeout_ms);
+  const auto config = effective(table_.config_of(group));
+  const auto session_ms = seat == nullptr ? config.session_timeout_ms : seat->session_timeout_ms;
+  const bool is_matching = matches_pending(member) && status->assigned.empty();
+  told.heartbeat_ms = config.heartbeat_interval_ms;
+  if (is_matching || session_ms < config.session_timeout_ms)
+    told.heartbeat_ms = consumer_heartbeat_ms(is_matching, told.heartbeat_ms, session_ms);
   // 0 is for members that join.
   if (member.stops || member.number == cluster::nobody) // also while the row still has it
     status->assigned.clear();
@@ -551,10 +560,12 @@ void group_log::release_consumer(const reply_address& to, const wire::classic_gr
 }
 
 // Kafka's tools remove static members with LeaveGroup, whichever protocol these speak.
+// The classic members of a mixed group leave with it too. The caller plans the entry.
 void group_log::remove_consumers(const reply_address& to, const std::string& group,
                                  const classic_form& form, const cluster::classic_leave& leave) {
   auto& one = lead(group, now_ns_);
   cluster::classic_answer answer;
+  auto last = cluster::nobody;
   for (const auto& who : leave.members) {
     const auto at = std::ranges::find_if(one.consumers, [&](const auto& each) {
       return who.instance ? each.second.instance == who.instance : each.first == who.member;
@@ -562,25 +573,32 @@ void group_log::remove_consumers(const reply_address& to, const std::string& gro
     const auto* state = table_.find(group);
     const auto* seat = who.instance && state != nullptr ? state->row.find(*who.instance)
                                                         : find_seat(group, who.member);
+    if (seat == nullptr && !who.instance && state != nullptr)
+      seat = find_classic(state->row, who.member);
     auto why = seat == nullptr || (who.instance && !seat->is_static) ? error_code::unknown_member_id
-               : who.member.empty() || seat->process == process_of(who.member)
+               : who.member.empty() || seat->process == process_of(who.member) ||
+                       seat->process == classic_process_of(who.member)
                    ? error_code::none
                    : error_code::fenced_instance_id;
     if (why == error_code::none && !one.core.leave(seat->number, now_ns_, true))
       why = error_code::unknown_member_id;
     if (why == error_code::none && at != one.consumers.end())
       one.consumers.erase(at);
+    if (why == error_code::none)
+      last = seat->number;
     answer.left.push_back({who, why});
   }
-  host_.reply(to, command::group_reply, response_of(form, answer));
-  pump(group, now_ns_);
+  if (last == cluster::nobody)
+    return reply_classic(to, form, answer);
+  one.leaving.push_back(
+      {last, to, {}, [this, to, form, answer] { reply_classic(to, form, answer); }});
 }
 
 void group_log::forget_silent_consumers() {
-  const auto silent_ns = settings_.session_timeout_ms * ms_in_ns;
   for (auto& [name, one] : led_)
     std::erase_if(one.consumers, [&, &group = name](const auto& each) {
-      return now_ns_ - each.second.heard_ns > silent_ns && find_seat(group, each.first) == nullptr;
+      return now_ns_ - each.second.heard_ns > session_timeout_of(group) * ms_in_ns &&
+             find_seat(group, each.first) == nullptr;
     });
   std::erase_if(led_, [&](const auto& each) {
     const auto& one = each.second;

@@ -4,6 +4,7 @@
 #include <deque>
 #include <unordered_map>
 
+#include "actors/groups/consumer_protocol.hpp"
 #include "actors/groups/kafka_messages.hpp"
 #include "actors/messages/topic_ids.hpp"
 
@@ -20,7 +21,7 @@ using wire::kafka::error_code;
 
 namespace {
 
-// Nodes hand responses on in this version, whatever version the client speaks.
+// Nodes hand heartbeats on in this version, whatever version the client speaks.
 constexpr std::int16_t version = 0;
 
 // Kafka's names of server-side assignors, but for the one that it does not have.
@@ -101,6 +102,17 @@ const cluster::group_member* find_consumer(const group_row& row,
   return found == row.members.end() ? nullptr : &*found;
 }
 
+std::uint64_t classic_process_of(std::string_view member_id) noexcept {
+  return ~process_of(member_id);
+}
+
+const cluster::group_member* find_classic(const group_row& row,
+                                          std::string_view member_id) noexcept {
+  const auto found = std::ranges::find(row.members, classic_process_of(member_id),
+                                       &cluster::group_member::process);
+  return found == row.members.end() ? nullptr : &*found;
+}
+
 result<std::optional<assignment_strategy>>
 strategy_of(const std::optional<std::string_view>& assignor) noexcept {
   if (!assignor)
@@ -141,7 +153,8 @@ std::vector<std::byte> refusal_of(error_code why, std::string_view sentence) {
 std::vector<std::byte> describe_consumers(std::string_view group,
                                           const cluster::group_table::group_state* known,
                                           const consumer_members& members,
-                                          const topic_directory& topics) {
+                                          const cluster::classic_row& classic,
+                                          const topic_directory& topics, std::int16_t in_version) {
   consumer_group_describe_response answer;
   auto& told = answer.groups.emplace_back();
   told.group_id = group;
@@ -151,7 +164,7 @@ std::vector<std::byte> describe_consumers(std::string_view group,
     told.error_message = known == nullptr ? "there is no such consumer group"
                                           : "the members of this consumer group speak Kafka's "
                                             "classic protocol";
-    return kafka_bytes(answer, version);
+    return kafka_bytes(answer, in_version);
   }
   const auto& row = known->row;
   told.group_state = state_of(row);
@@ -174,12 +187,25 @@ std::vector<std::byte> describe_consumers(std::string_view group,
   std::unordered_map<std::uint64_t, const consumer_members::value_type*> by_process;
   for (const auto& each : members)
     by_process.emplace(process_of(each.first), &each);
+  std::unordered_map<std::uint64_t, const cluster::classic_member*> classic_by_process;
+  for (const auto& each : classic.members)
+    classic_by_process.emplace(classic_process_of(each.id), &each);
   for (const auto& member : row.members) {
     auto& one = told.members.emplace_back();
     one.member_id = one.client_id = member.name;
     one.member_epoch = told.group_epoch;
     const auto known_here = by_process.find(member.process);
-    if (known_here == by_process.end()) {
+    const auto as_classic = classic_by_process.find(member.process);
+    const bool is_classic = as_classic != classic_by_process.end();
+    one.member_type = is_classic || member.process == classic_process_of(member.name) ? 0 : 1;
+    if (is_classic) {
+      const auto& each = *as_classic->second;
+      for (auto& name : subscribed_topics(each.protocols.front().metadata))
+        one.subscribed_topic_names.push_back(keep(std::move(name)));
+      one.member_id = each.id;
+      one.client_id = each.client;
+      one.client_host = each.host;
+    } else if (known_here == by_process.end()) {
       for (const auto topic : member.topics)
         one.subscribed_topic_names.push_back(keep(topics.name_of(topic)));
     } else {
@@ -196,7 +222,7 @@ std::vector<std::byte> describe_consumers(std::string_view group,
     one.assignment.topic_partitions = places(member.number, &cluster::group_place::owner);
     one.target_assignment.topic_partitions = places(member.number, &cluster::group_place::target);
   }
-  return kafka_bytes(answer, version);
+  return kafka_bytes(answer, in_version);
 }
 
 } // namespace lance::actors

@@ -24,6 +24,9 @@
 
 namespace lance::actors {
 
+/// As Kafka's clients have it (max.poll.interval.ms).
+inline constexpr std::uint32_t usual_rebalance_timeout_ms = 5 * 60 * 1'000;
+
 /// What its coordinator knows of a member beside the group's row.
 struct consumer_member {
   std::optional<std::string> instance{};
@@ -66,6 +69,11 @@ using consumer_members = std::map<std::string, consumer_member, std::less<>>; //
 [[nodiscard]] const cluster::group_member* find_consumer(const cluster::group_row& row,
                                                          std::string_view member_id) noexcept;
 
+/// The same two for a classic member of a mixed group. No request of the other protocol finds it.
+[[nodiscard]] std::uint64_t classic_process_of(std::string_view member_id) noexcept;
+[[nodiscard]] const cluster::group_member* find_classic(const cluster::group_row& row,
+                                                        std::string_view member_id) noexcept;
+
 /// No assignor asked for: the group's own. Errors: unsupported.
 [[nodiscard]] result<std::optional<cluster::assignment_strategy>>
 strategy_of(const std::optional<std::string_view>& assignor) noexcept;
@@ -87,6 +95,7 @@ struct consumer_status {
 /// The response to ConsumerGroupDescribe about one group. `known` is null where there is none.
 [[nodiscard]] std::vector<std::byte>
 describe_consumers(std::string_view group, const cluster::group_table::group_state* known,
-                   const consumer_members& members, const topic_directory& topics);
+                   const consumer_members& members, const cluster::classic_row& classic,
+                   const topic_directory& topics, std::int16_t in_version);
 
 } // namespace lance::actors

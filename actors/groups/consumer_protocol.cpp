@@ -55,6 +55,15 @@ std::string consumer_bytes(const Message& message) {
   return std::string{as_text(bytes)};
 }
 
+named_partitions partitions_by_name(const std::vector<consumer_assignment::topic>& topics) {
+  named_partitions all;
+  for (const auto& topic : topics)
+    for (const auto partition : topic.partitions)
+      if (partition >= 0)
+        all[std::string{topic.name}].push_back(static_cast<std::uint32_t>(partition));
+  return all;
+}
+
 } // namespace
 
 std::vector<std::string> subscribed_topics(std::string_view metadata) {
@@ -63,12 +72,25 @@ std::vector<std::string> subscribed_topics(std::string_view metadata) {
 }
 
 named_partitions assigned_partitions(std::string_view bytes) {
-  named_partitions all;
-  for (const auto& topic : read_consumer<consumer_assignment>(bytes).topics)
-    for (const auto partition : topic.partitions)
-      if (partition >= 0)
-        all[std::string{topic.name}].push_back(static_cast<std::uint32_t>(partition));
-  return all;
+  return partitions_by_name(read_consumer<consumer_assignment>(bytes).topics);
+}
+
+std::optional<named_partitions> owned_partitions(std::string_view metadata) {
+  wire::kafka::reader io{as_bytes(metadata), 0, false};
+  consumer_subscription subscription;
+  consumer_subscription::layout(subscription, io);
+  std::vector<consumer_assignment::topic> owned;
+  // kafka-go writes version 1 without the list.
+  if (!io.failed() && subscription.version >= 1 && !io.rest().empty())
+    io(owned);
+  return io.failed() ? std::nullopt : std::optional{partitions_by_name(owned)};
+}
+
+bool has_assignor_data(std::string_view bytes) {
+  wire::kafka::reader io{as_bytes(bytes), 0, false};
+  consumer_assignment assignment;
+  consumer_assignment::layout(assignment, io);
+  return !bytes.empty() && (io.failed() || !assignment.user_data.value_or(byte_view{}).empty());
 }
 
 std::string subscription_of(const std::vector<std::string>& topics) {

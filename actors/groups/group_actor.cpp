@@ -40,7 +40,8 @@ bool may_be_first(command code) noexcept {
   return code == command::join_group || code == command::set_group_offsets ||
          code == command::set_group_positions || code == command::classic_group ||
          code == command::commit_classic_group || code == command::get_group_positions ||
-         code == command::transaction_request;
+         code == command::transaction_request || code == command::get_group_config ||
+         code == command::set_group_config;
 }
 
 bool needs_transactions(command code) noexcept {
@@ -584,6 +585,9 @@ void group_actor::list_groups_of(const group_log& core, const control_request& r
   const auto visible = visible_names::in_cluster_lists(options_.access, request.who.get());
   std::erase_if(answer.groups,
                 [&](const wire::group_summary& group) { return !visible.has_group(group.name); });
+  for (const auto& [name, config] : core.table().configs())
+    if (visible.has_group(name))
+      answer.configured.push_back(name);
   reply(request.from, command::topic_response, as_bytes(encode(answer)));
 }
 

@@ -97,6 +97,7 @@ void group_log::count_memory() {
     bytes += writing_bytes_ + transactional_.writing_bytes() + classic_.uncommitted_bytes();
   for (const auto& [name, one] : led_) {
     bytes += sizeof one + one.joining_bytes + one.topics.size() * set_node_bytes;
+    bytes += one.classic.memory_bytes();
     for (const auto& event : one.core.recent())
       bytes += sizeof event + event.member.size();
     for (const auto& [id, member] : one.consumers)

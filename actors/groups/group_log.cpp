@@ -67,8 +67,9 @@ group_log::group_log(internal_log& log, const group_settings& settings, group_lo
                      const topic_directory& topics)
     : settings_(settings), host_(host), topics_(topics), journal_(log),
       classic_(table_, journal_,
-               {.takeover_grace_ns = cluster::takeover_grace_for(settings.election_ns)}, now_ns_,
-               [this](const auto& group, const auto& what) { rebalanced(group, what); }),
+               {.first_wait_ms = settings.initial_rebalance_delay_ms,
+                .takeover_grace_ns = cluster::takeover_grace_for(settings.election_ns)},
+               now_ns_, [this](const auto& group, const auto& what) { rebalanced(group, what); }),
       transactional_(
           table_, journal_,
           {[this](const auto& to, command code, byte_view payload) {
@@ -144,6 +145,9 @@ void group_log::lost_leadership() {
     refuse_waiting(one);
   for (const auto& each : std::exchange(early_, {}))
     refuse(each.request.from, errc::forward_failed);
+  for (const auto& [name, change] : std::exchange(conversions_, {}))
+    for (const auto& request : change.held)
+      refuse(request.from, errc::forward_failed);
   classic_.give_up_charge();
   transactional_.lost_leadership();
   places_.lost_leadership();
@@ -221,6 +225,8 @@ void group_log::planned_is_settled(const std::string& group, const journal_write
   }
   answer_joined(group, one);
   answer_left(group, one);
+  if (one.joining.empty())
+    one.classic.keep_only(context_of(group, one).row);
   pump(group, now_ns_);
 }
 
@@ -250,7 +256,9 @@ void group_log::answer_joined(const std::string& group, led_group& one) {
   std::vector<waiting_member> later;
   for (const auto& each : std::exchange(one.joining, {}))
     if (const auto status = one.core.status_of(each.number)) {
-      if (each.consumer.empty())
+      if (each.answer)
+        each.answer();
+      else if (each.consumer.empty())
         reply_status(each.to, group, each.number, *status, {});
       else
         welcome_consumer(each.to, group, one, each.consumer);
@@ -267,7 +275,9 @@ void group_log::answer_left(const std::string& group, led_group& one) {
   std::erase_if(one.leaving, [&](const auto& each) {
     if (state != nullptr && state->row.find(each.number) != nullptr)
       return false;
-    if (each.consumer.empty())
+    if (each.answer)
+      each.answer();
+    else if (each.consumer.empty())
       host_.reply(each.to, command::topic_response, as_bytes("{}"));
     else
       host_.reply(each.to, command::group_reply,
@@ -357,6 +367,7 @@ void group_log::tick(std::uint64_t now_ns) {
   if (now_ns >= look_at_unused_ns_) {
     look_at_unused_ns_ = now_ns + s_in_ns;
     forget_silent_consumers();
+    look_at_mixed_groups();
     forget_unused_groups();
     expire_groups();
     transactional_.check_old_offsets(now_ns);
@@ -378,7 +389,7 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
   if (runtime::level_of(settings_.formats) < runtime::kafka_level &&
       (asked_for_kafka(request.code) || !wire::plain_group_name(*group)))
     return host_.refuse(to, errc::unsupported, upgrade_first);
-  if (hold_for_mirror(request, *group))
+  if (hold_for_conversion(request, *group) || hold_for_mirror(request, *group))
     return;
   switch (request.code) {
   case command::join_group:
@@ -416,7 +427,10 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
   case command::remove_group_member:
     return send_away(to, payload, now_ns);
   case command::classic_group:
-    return handle_classic(to, payload, request.who.get());
+    return handle_classic(request);
+  case command::get_group_config:
+  case command::set_group_config:
+    return configure(request);
   case command::commit_classic_group:
     return commit_classic(to, wire::decode_commit_classic_group(payload), request.who.get());
   case command::get_group_positions:
@@ -480,6 +494,8 @@ void group_log::join(const control_request& request, std::uint64_t now_ns,
   if (runtime::level_of(settings_.formats) < runtime::kafka_level &&
       !wire::plain_group_name(asked->member))
     return host_.refuse(to, errc::unsupported, upgrade_first);
+  if (hold_for_conversion(request, asked->group)) // It may have waited for a topic.
+    return;
   if (classic_.has_members(asked->group))
     return host_.refuse(to, errc::invalid_request,
                         "Kafka's clients are members of this consumer group: stop them first, or "
@@ -674,6 +690,9 @@ wire::group_description group_log::described(const cluster::group_table::group_s
   const auto* classic = classic_.find(group.row.name);
   auto told = description_of(group, classic, topics_, unread);
   told.coordinator = settings_.node;
+  const auto config = table_.config_of(group.row.name);
+  told.consumer_session_timeout_ms = config.session_timeout_ms;
+  told.consumer_heartbeat_interval_ms = config.heartbeat_interval_ms;
   if (committed_by_kafka_.contains(group.row.name))
     told.committer = "kafka";
   const std::deque<cluster::rebalance_event>* recent = nullptr;
@@ -688,6 +707,14 @@ wire::group_description group_log::described(const cluster::group_table::group_s
         at->client = consumer.client;
         at->host = consumer.host;
         at->poll_interval_ms = consumer.rebalance_timeout_ms;
+      }
+    for (const auto& member : known->second.classic.known().members)
+      if (const auto at = std::ranges::find(told.members, member.instance.value_or(member.id),
+                                            &wire::group_member_info::name);
+          at != told.members.end()) {
+        at->client = member.client;
+        at->host = member.host;
+        at->poll_interval_ms = member.rebalance_timeout_ms;
       }
   }
   if (recent != nullptr)
@@ -745,12 +772,13 @@ void group_log::reply_code(const reply_address& to, cluster::error_code code) {
   host_.reply(to, command::group_reply, wire::encode_kafka_code(static_cast<std::int16_t>(code)));
 }
 
-void group_log::handle_classic(const reply_address& to, byte_view payload, const caller* who) {
-  const auto asked = wire::decode_classic_group(payload);
+void group_log::handle_classic(const control_request& sent) {
+  const auto& to = sent.from;
+  const auto asked = wire::decode_classic_group(sent.payload);
   if (!asked)
     return refuse(to, asked.error().code);
   if (speaks_consumer_protocol(*asked))
-    return handle_consumer(to, *asked, who);
+    return handle_consumer(sent, *asked);
   auto request = read_classic(*asked);
   if (!request)
     return refuse(to, request.error().code);
@@ -760,17 +788,13 @@ void group_log::handle_classic(const reply_address& to, byte_view payload, const
     return host_.reply(
         to, command::group_reply,
         describe_response(form.version, group, table_.find(group), classic_.find(group), topics_));
-  if (auto* join = std::get_if<cluster::classic_join>(&*request)) {
-    if (has_assigned_members(group))
-      return host_.reply(
-          to, command::group_reply,
-          response_of(form, {.error = cluster::error_code::inconsistent_group_protocol}));
-    led_.erase(group); // it has no members
+  auto* join = std::get_if<cluster::classic_join>(&*request);
+  if (join != nullptr)
     join->new_id = new_member_id(asked->client, random_digits());
-  }
-  if (const auto* leave = std::get_if<cluster::classic_leave>(&*request);
-      leave != nullptr && has_assigned_members(group))
-    return remove_consumers(to, group, form, *leave);
+  if (has_assigned_members(group))
+    return handle_mixed(to, group, form, *std::move(request));
+  if (join != nullptr)
+    led_.erase(group); // it has no members
   if (!admit_classic(group, *request))
     return host_.reply(to, command::group_reply,
                        response_of(form, {.error = cluster::error_code::group_max_size_reached}));

@@ -1,7 +1,7 @@
 // The state machine of consumer groups on one `__groups` log: its table, and,
 // while this node leads the log, the coordinators of its groups: those whose partitions LANCE
-// assigns, and in classic_groups those of Kafka's classic protocol, whose members do that. A group
-// has members of one kind at a time, and may change it while it has none. Requests come in as
+// assigns, and in classic_groups those of Kafka's classic protocol, whose members do that. A mixed
+// group has members of both of Kafka's protocols, and is of the first kind. Requests come in as
 // decoded frames and are answered when what they changed is applied.
 //
 // Plain: time is an argument, and what has to be done is asked of a host, from within the calls.
@@ -26,6 +26,7 @@
 #include "actors/groups/group_memory.hpp"
 #include "actors/groups/lag_slice.hpp"
 #include "actors/groups/mirror_gate.hpp"
+#include "actors/groups/mixed_members.hpp"
 #include "actors/groups/offset_places.hpp"
 #include "actors/groups/past_subscriptions.hpp"
 #include "actors/groups/recent_readers.hpp"
@@ -53,6 +54,7 @@ struct group_settings {
   runtime::memory_share* memory = nullptr;          ///< of all groups of the node; null: no bound
   /// The election timeout is 0 on a node that runs alone, whose coordinators have no successor.
   std::uint64_t election_ns = 0;
+  std::uint32_t initial_rebalance_delay_ms = cluster::classic_options{}.first_wait_ms;
 };
 
 /// Carries out what a log of groups wants.
@@ -128,6 +130,8 @@ class group_log final : public state_machine {
     member_number number;
     reply_address to;
     std::string consumer{}; ///< its member id, if it speaks Kafka's consumer protocol
+    /// The function answers a classic request. `consumer` is then the member's name in the row.
+    std::function<void()> answer{};
   };
   struct commit_verdict {
     cluster::error_code error{};              ///< An error here rejects the whole request.
@@ -145,6 +149,14 @@ class group_log final : public state_machine {
     /// Until then a large group collects joins and released partitions for one entry.
     std::uint64_t batch_until_ns = 0;
     bool batch_due = false;
+    mixed_members classic{};
+    bool drains = false; ///< Only classic members are left.
+  };
+  /// An entry that changes the kind of a group is under way.
+  struct conversion {
+    std::vector<control_request> held{};
+    std::size_t held_bytes = 0;
+    mixed_members members{};
   };
 
   led_group& lead(const std::string& group, std::uint64_t now_ns);
@@ -220,10 +232,9 @@ class group_log final : public state_machine {
   void note_committer(const std::string& group, cluster::committer_kind committer);
 
   // Members that speak Kafka's consumer protocol: consumer_heartbeats.cpp.
-  void handle_consumer(const reply_address& to, const wire::classic_group_request& asked,
-                       const caller* who);
-  void join_consumer(const reply_address& to, const wire::classic_group_request& asked,
-                     const wire::kafka::consumer_group_heartbeat_request& told, const caller* who);
+  void handle_consumer(const control_request& request, const wire::classic_group_request& asked);
+  void join_consumer(const control_request& request, const wire::classic_group_request& asked,
+                     const wire::kafka::consumer_group_heartbeat_request& told);
   void hear_consumer(const reply_address& to, const wire::classic_group_request& asked,
                      const wire::kafka::consumer_group_heartbeat_request& told, const caller* who);
   consumer_member& adopt_consumer(const std::string& group, led_group& one, const std::string& id);
@@ -252,11 +263,37 @@ class group_log final : public state_machine {
   [[nodiscard]] const cluster::group_member* find_seat(std::string_view group,
                                                        std::string_view member_id) const;
 
+  // Groups with members of both of Kafka's protocols: mixed_groups.cpp.
+  void make_mixed(const control_request& join, const std::string& group,
+                  std::optional<cluster::assignment_strategy> strategy);
+  void look_at_mixed_groups();
+  void convert(const std::string& group, const cluster::group_entry& entry);
+  [[nodiscard]] bool hold_for_conversion(const control_request& request, std::string_view group);
+  [[nodiscard]] bool takes_classic_members(const std::string& group, const led_group& one) const;
+  [[nodiscard]] mixed_members::context context_of(const std::string& group, led_group& one) const;
+  void reply_classic(const reply_address& to, const classic_form& form,
+                     const cluster::classic_answer& answer);
+  void handle_mixed(const reply_address& to, const std::string& group, const classic_form& form,
+                    classic_request request);
+  [[nodiscard]] cluster::error_code validate_mixed(const std::string& group,
+                                                   const cluster::classic_join& join);
+  [[nodiscard]] cluster::error_code join_mixed(const reply_address& to, const std::string& group,
+                                               const classic_form& form,
+                                               cluster::classic_join join);
+
+  // The settings of groups: group_configs.cpp.
+  void configure(const control_request& request);
+  [[nodiscard]] std::uint32_t session_timeout_of(std::string_view group) const;
+  [[nodiscard]] wire::group_config effective(wire::group_config own) const;
+
   // Commits of Kafka's clients: kafka_commits.cpp.
   void commit_classic(const reply_address& to,
                       const result<wire::commit_classic_group_request>& asked, const caller* who);
   [[nodiscard]] commit_verdict validate_commit(const wire::commit_classic_group_request& asked);
-  [[nodiscard]] commit_verdict validate_consumer(const wire::commit_classic_group_request& asked);
+  [[nodiscard]] commit_verdict validate_consumer(const wire::commit_classic_group_request& asked,
+                                                 const cluster::group_member& seat);
+  [[nodiscard]] static bool is_kafka_member(const cluster::group_member& member,
+                                            const led_group& one);
   [[nodiscard]] cluster::error_code admit_pending(const wire::commit_classic_group_request& asked,
                                                   std::size_t bytes);
   void store_commit(const reply_address& to, const wire::commit_classic_group_request& asked,
@@ -265,7 +302,7 @@ class group_log final : public state_machine {
 
   // Other clients of Kafka.
   [[nodiscard]] bool has_assigned_members(const std::string& group) const;
-  void handle_classic(const reply_address& to, byte_view payload, const caller* who);
+  void handle_classic(const control_request& sent);
   void tell_positions(const control_request& request);
   void delete_positions(const reply_address& to, byte_view payload);
   [[nodiscard]] bool reads(const cluster::group_table::group_state& group, topic_id topic) const;
@@ -287,6 +324,7 @@ class group_log final : public state_machine {
   transactional_offsets transactional_;
   offset_places places_;
   std::map<std::string, led_group, std::less<>> led_;
+  std::map<std::string, conversion, std::less<>> conversions_;
   std::vector<early_join> early_;
   std::set<topic_id> forgetting_;                                     ///< entries are under way
   std::map<std::string, std::uint64_t, std::less<>> unused_since_ns_; ///< groups

@@ -22,7 +22,8 @@ bool group_log::is_wanted(const std::string& group) const {
     return true;
   const auto led = led_.find(group);
   return (led != led_.end() && (!led->second.joining.empty() || !led->second.consumers.empty())) ||
-         classic_.has_members(group) || transactional_.is_writing(group);
+         classic_.has_members(group) || conversions_.contains(group) ||
+         transactional_.is_writing(group);
 }
 
 // No expiry is planned while one of these entries is under way. Otherwise a group could be chosen

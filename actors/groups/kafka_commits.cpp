@@ -13,14 +13,6 @@ using cluster::error_code;
 
 namespace {
 
-// The row knows a dynamic member by its member id, and a static one only by the hash of that id.
-bool is_kafka_member(const cluster::group_member& member, const consumer_members& consumers) {
-  return member.process == process_of(member.name) ||
-         (member.is_static && std::ranges::any_of(consumers, [&](const auto& each) {
-            return each.second.instance == member.name;
-          }));
-}
-
 // The table judges a member's commit once more when it applies it.
 error_code code_of_commit(const journal_writer::outcome& what, bool of_member) noexcept {
   if (!of_member || !what.made || what.refusal == errc{})
@@ -37,6 +29,16 @@ bool needs_next_level(const wire::commit_classic_group_request& asked,
 }
 
 } // namespace
+
+// The row knows a dynamic member by its member id, and a static one only by the hash of that id.
+bool group_log::is_kafka_member(const cluster::group_member& member, const led_group& one) {
+  if (!member.is_static)
+    return member.process == process_of(member.name) ||
+           member.process == classic_process_of(member.name);
+  const auto is_it = [&](const auto& each) { return each.instance == member.name; };
+  return std::ranges::any_of(one.consumers, is_it, &consumer_members::value_type::second) ||
+         std::ranges::any_of(one.classic.known().members, is_it);
+}
 
 void group_log::commit_classic(const reply_address& to,
                                const result<wire::commit_classic_group_request>& asked,
@@ -65,8 +67,13 @@ void group_log::commit_classic(const reply_address& to,
 group_log::commit_verdict
 group_log::validate_commit(const wire::commit_classic_group_request& asked) {
   note_reader(asked);
-  if (find_seat(asked.group, asked.member) != nullptr)
-    return validate_consumer(asked);
+  if (conversions_.contains(asked.group)) // The commit has waited for its transaction.
+    return {error_code::coordinator_load_in_progress};
+  const auto* seat = find_seat(asked.group, asked.member);
+  if (const auto* state = table_.find(asked.group); seat == nullptr && state != nullptr)
+    seat = find_classic(state->row, asked.member);
+  if (seat != nullptr)
+    return validate_consumer(asked, *seat);
   return {has_assigned_members(asked.group) ? error_code::unknown_member_id
                                             : classic_.judge_commit(asked.group, asked),
           std::vector(asked.offsets.size(), error_code::none)};
@@ -90,7 +97,8 @@ error_code group_log::admit_pending(const wire::commit_classic_group_request& as
       const auto* place = group->row.find(each.at);
       const auto* owner = place == nullptr ? nullptr : group->row.find(place->owner);
       if (owner != nullptr && owner->process != process_of(asked.member) &&
-          !is_kafka_member(*owner, led->second.consumers))
+          owner->process != classic_process_of(asked.member) &&
+          !is_kafka_member(*owner, led->second))
         return error_code::unknown_member_id;
     }
   const auto claim = group == nullptr ? memory_claim::newcomer : memory_claim::member;
@@ -101,17 +109,21 @@ error_code group_log::admit_pending(const wire::commit_classic_group_request& as
 // commit one map of all that they have ever read. Only LWP's members keep their promise that no
 // other member commits their partitions.
 group_log::commit_verdict
-group_log::validate_consumer(const wire::commit_classic_group_request& asked) {
+group_log::validate_consumer(const wire::commit_classic_group_request& asked,
+                             const cluster::group_member& seat) {
   const auto led = led_.find(asked.group);
   if (led == led_.end())
     return {error_code::not_coordinator};
   const auto& consumers = led->second.consumers;
   const auto& row = table_.find(asked.group)->row;
-  const auto number = find_seat(asked.group, asked.member)->number;
+  const auto number = seat.number;
+  const bool is_classic = seat.process == classic_process_of(asked.member);
   if (!led->second.core.alive(number, now_ns_))
     return {error_code::unknown_member_id};
   const auto member = consumers.find(asked.member);
-  const auto epoch = member == consumers.end() ? row.generation : member->second.epoch;
+  const auto epoch = member == consumers.end()
+                         ? led->second.classic.generation_of(asked.member).value_or(row.generation)
+                         : member->second.epoch;
   std::vector<error_code> codes;
   codes.reserve(asked.offsets.size());
   bool owns_all = true;
@@ -119,16 +131,20 @@ group_log::validate_consumer(const wire::commit_classic_group_request& asked) {
     const auto* place = row.find(each.at);
     const auto* owner = place == nullptr ? nullptr : row.find(place->owner);
     const bool owns = owner != nullptr && owner->number == number;
-    // After this code the client tries again with its newest epoch.
-    if (asked.generation > row.generation || asked.generation < (owns ? place->since : epoch))
-      return {error_code::stale_member_epoch};
-    const bool allowed = owns || owner == nullptr || is_kafka_member(*owner, consumers);
+    const auto since = owns ? place->since : epoch;
+    // A classic member keeps its generation until it joins again. Any other client retries with its
+    // newest epoch.
+    if (asked.generation > row.generation ||
+        asked.generation < (is_classic ? std::min(since, epoch) : since))
+      return {is_classic ? error_code::illegal_generation : error_code::stale_member_epoch};
+    const bool allowed = owns || owner == nullptr || is_kafka_member(*owner, led->second);
     codes.push_back(allowed ? error_code::none : error_code::unknown_member_id);
     owns_all = owns_all && owns;
   }
   // A member whose topics change gets a new number. The table would then refuse the former one.
   const bool keeps_number = member == consumers.end() || member->second.number == number;
-  return {error_code::none, std::move(codes), owns_all && keeps_number ? number : cluster::nobody};
+  return {error_code::none, std::move(codes),
+          owns_all && keeps_number && !is_classic ? number : cluster::nobody};
 }
 
 // Stores the offsets whose code is none. `owner` is the member that owns all of them, if there is

@@ -8,6 +8,7 @@
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/mirror_view.hpp"
 #include "actors/messages/topic_ids.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/released_formats.hpp"
 #include "wire/group_commands.hpp"
 
@@ -292,12 +293,15 @@ handle_consumer_group_heartbeat(request_context& host,
 task<consumer_group_describe_response>
 handle_consumer_group_describe(request_context& host,
                                const consumer_group_describe_request& asked) {
+  // Version 1 has the types of members. Coordinators of earlier levels always answer in version 0.
+  const bool has_types = runtime::level_of(host.chosen().formats) >= runtime::mixed_groups_level;
   auto answer = co_await describe<consumer_group_describe_response>(
       host, asked.group_ids, consumer_group_describe_request{},
-      &consumer_group_describe_request::group_ids, request_head{}.version);
+      &consumer_group_describe_request::group_ids, static_cast<std::int16_t>(has_types));
   for (auto& group : answer.groups)
     for (auto& member : group.members) {
-      member.member_type = speaks_consumer_protocol;
+      if (!has_types)
+        member.member_type = speaks_consumer_protocol;
       to_client_ids(member.assignment.topic_partitions, host.view());
       to_client_ids(member.target_assignment.topic_partitions, host.view());
     }

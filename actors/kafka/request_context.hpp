@@ -126,6 +126,8 @@ class request_context {
   [[nodiscard]] transaction_numbers& seen_transactions() noexcept { return seen_transactions_; }
   /// Waits a few seconds at most until upgraded() holds.
   [[nodiscard]] virtual task<> wait_for_formats() = 0;
+  /// Pauses between two attempts of a command.
+  [[nodiscard]] virtual task<> wait_before_retry() = 0;
   /// Waits a few seconds at most until this node applies a DENY of Write for `User:*` on the topic,
   /// and returns whether it does.
   [[nodiscard]] virtual task<bool> wait_for_fence(std::string_view topic) = 0;

@@ -319,6 +319,10 @@ task<> session::wait_for_formats() {
 
 // -- what the node is asked ------------------------------------------------------------------
 
+task<> session::wait_before_retry() {
+  return wait_until(connection_.now_ns() + 50 * ms_in_ns);
+}
+
 task<command_answer> session::ask(wire::command code, std::vector<std::byte> payload) {
   const auto header = wire::seal(wire::control_header(code), sums, payload);
   const byte_view piece{payload};

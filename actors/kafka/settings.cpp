@@ -1,9 +1,10 @@
-// The handlers of the requests that read and change the settings of topics and nodes.
+// The handlers of the requests that read and change the settings of topics, nodes and groups.
 #include <algorithm>
 #include <map>
 #include <memory_resource>
 #include <set>
 
+#include "actors/kafka/group_resources.hpp"
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/topic_commands.hpp"
 #include "actors/kafka/topic_defaults.hpp"
@@ -19,6 +20,7 @@ namespace {
 
 constexpr std::int8_t topic_resource_type = 2;
 constexpr std::int8_t broker_resource_type = 4;
+constexpr std::int8_t group_resource_type = 32;
 
 /// The settings in one response of DescribeConfigs take at most so many bytes, which is enough for
 /// all settings of 10,000 topics.
@@ -165,9 +167,19 @@ task<Response> change_all(request_context& node, const Request& request) {
     } else if (each.resource_type == broker_resource_type) {
       if (const auto stored = co_await alter_broker(node, each, request.validate_only); !stored)
         set_error(node, result, stored.error());
+    } else if (each.resource_type == group_resource_type) {
+      const auto change = group_change_of(each);
+      if (!change) {
+        set_error(node, result, change.error());
+        continue;
+      }
+      const auto altered =
+          co_await alter_group(node, each.resource_name, *change, request.validate_only);
+      if (!altered)
+        set_error(node, result, altered.error());
     } else {
       result.error_code = number_of(error_code::invalid_request);
-      result.error_message = "only topics and brokers have settings";
+      result.error_message = "only topics, brokers and groups have settings";
     }
   }
   co_return response;
@@ -221,9 +233,11 @@ task<topic_outcome<std::vector<setting>>> settings_of_resource(request_context& 
     }
     co_return shown;
   }
+  if (resource.resource_type == group_resource_type)
+    co_return co_await settings_of_group(node, resource.resource_name);
   if (resource.resource_type != broker_resource_type)
     co_return tl::unexpected{
-        topic_error{error_code::invalid_request, "only topics and brokers have settings"}};
+        topic_error{error_code::invalid_request, "only topics, brokers and groups have settings"}};
   const auto broker = broker_of_resource(node, resource.resource_name);
   if (!broker)
     co_return tl::unexpected{broker.error()};
@@ -295,14 +309,13 @@ handle_list_config_resources(request_context& host, const list_config_resources_
                              std::int16_t version) {
   constexpr std::int8_t of_broker_logger = 8;
   constexpr std::int8_t of_client_metrics = 16;
-  constexpr std::int8_t of_group = 32;
   list_config_resources_response answer;
   if (version == 0) // It asks for subscriptions to clients' metrics, of which there are none.
     co_return answer;
   const auto& types = asked.resource_types;
   const bool known = std::ranges::all_of(types, [](std::int8_t type) {
     return type == topic_resource_type || type == broker_resource_type ||
-           type == of_broker_logger || type == of_client_metrics || type == of_group;
+           type == of_broker_logger || type == of_client_metrics || type == group_resource_type;
   });
   if (!known) {
     answer.error_code = number_of(error_code::unsupported_version);
@@ -311,6 +324,15 @@ handle_list_config_resources(request_context& host, const list_config_resources_
   const auto wants = [&](std::int8_t type) {
     return types.empty() || std::ranges::find(types, type) != types.end();
   };
+  if (wants(group_resource_type)) {
+    const auto groups = co_await configured_groups(host);
+    if (!groups) {
+      answer.error_code = number_of(groups.error().code);
+      co_return answer;
+    }
+    for (const auto& name : *groups)
+      answer.config_resources.push_back({host.keep(name), group_resource_type});
+  }
   if (wants(topic_resource_type))
     for (const auto name : shown_topics(host))
       answer.config_resources.push_back({name, topic_resource_type});

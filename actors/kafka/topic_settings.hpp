@@ -63,6 +63,7 @@ enum class setting_source : std::int8_t {
   dynamic_default = 3,
   broker = 4,
   default_value = 5,
+  group = 8,
 };
 
 struct setting {

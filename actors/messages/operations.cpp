@@ -31,6 +31,8 @@ constexpr demand see_group{.right = rights::describe_group};
 constexpr demand take_part{.right = rights::read_group};
 constexpr demand manage_group{.audited = true, .right = rights::manage_group};
 constexpr demand remove_group{.audited = true, .right = rights::delete_group};
+constexpr demand see_group_config{.right = rights::describe_group_configs};
+constexpr demand configure_group{.audited = true, .right = rights::alter_group_configs};
 constexpr demand transact{.right = rights::write_transaction};
 constexpr demand see_transaction{.right = rights::describe_transaction};
 constexpr demand end_transaction{.audited = true, .right = rights::write_transaction};
@@ -105,6 +107,10 @@ constexpr std::array operation_table{
     operation_row{command::delete_group, takes::remove_group, served_by::group_leader,
                   served_at::groups},
     operation_row{command::remove_group_member, takes::manage_group, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::get_group_config, takes::see_group_config, served_by::group_leader,
+                  served_at::groups},
+    operation_row{command::set_group_config, takes::configure_group, served_by::group_leader,
                   served_at::groups},
     operation_row{command::delete_group_positions, takes::remove_group, served_by::group_leader,
                   served_at::groups},

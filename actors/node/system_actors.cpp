@@ -362,6 +362,8 @@ void node_actors::spawn_groups(const config::config& values) {
   options.settings = {with_.disk.directory->identity().id,
                       static_cast<std::uint32_t>(values.groups.session_timeout_ms),
                       static_cast<std::uint32_t>(values.groups.heartbeat_ms)};
+  options.settings.initial_rebalance_delay_ms =
+      static_cast<std::uint32_t>(values.groups.initial_rebalance_delay_ms);
   options.linger_ns = values.io.linger_us * us_in_ns;
   options.direct = values.io.o_direct;
   options.access = &with_.access;

@@ -191,10 +191,11 @@ error_code classic_group::judge_member(std::string_view member,
   return row_.find(member) == nullptr ? error_code::unknown_member_id : error_code::none;
 }
 
-error_code classic_group::judge_join(const classic_join& request) const {
+error_code validate_join(const classic_row& row, const classic_options& options,
+                         const classic_join& request) {
   const auto& asks = request.member;
-  if (asks.session_timeout_ms < options_.session_timeout_min_ms ||
-      asks.session_timeout_ms > options_.session_timeout_max_ms)
+  if (asks.session_timeout_ms < options.session_timeout_min_ms ||
+      asks.session_timeout_ms > options.session_timeout_max_ms)
     return error_code::invalid_session_timeout;
   if (request.protocol_type.empty() || !is_name(request.protocol_type) || asks.protocols.empty() ||
       asks.protocols.size() > classic_protocols_max ||
@@ -205,24 +206,24 @@ error_code classic_group::judge_join(const classic_join& request) const {
   // Its own place does not count: it may have other protocols now.
   std::vector<const classic_member*> others;
   auto bytes = bytes_of(asks);
-  for (const auto& each : row_.members)
+  for (const auto& each : row.members)
     if (each.id != asks.id && (!asks.instance || each.instance != asks.instance)) {
       others.push_back(&each);
       bytes += bytes_of(each);
     }
-  if (bytes > options_.bytes_max || others.size() >= options_.members_max)
+  if (bytes > options.bytes_max || others.size() >= options.members_max)
     return error_code::group_max_size_reached;
   const auto known_to_others = [&](const classic_protocol& one) {
     return std::ranges::all_of(others, [&](const auto* each) { return knows(*each, one.name); });
   };
-  if (!others.empty() && (request.protocol_type != row_.protocol_type ||
+  if (!others.empty() && (request.protocol_type != row.protocol_type ||
                           std::ranges::none_of(asks.protocols, known_to_others)))
     return error_code::inconsistent_group_protocol;
   return error_code::none;
 }
 
 void classic_group::handle(classic_join&& request, std::uint64_t now_ns) {
-  if (const auto why = judge_join(request); why != error_code::none)
+  if (const auto why = validate_join(row_, options_, request); why != error_code::none)
     return refuse(request.ticket, why);
   const auto& asks = request.member;
   if (auto* holder = holder_of(asks.instance); holder != nullptr) {

@@ -99,6 +99,10 @@ struct classic_answer {
   std::vector<departure> left{}; ///< of a leave: each that it named
 };
 
+/// Checks a join against the bounds, and against the protocols of the row's other members.
+[[nodiscard]] error_code validate_join(const classic_row& row, const classic_options& options,
+                                       const classic_join& request);
+
 class classic_group {
  public:
   enum class phase : std::uint8_t { empty, joining, assigning, stable };
@@ -138,6 +142,7 @@ class classic_group {
   [[nodiscard]] const classic_row& row() const noexcept { return row_; }
   /// Nothing is lost when this object goes: it has no members, and nothing is under way.
   [[nodiscard]] bool idle() const noexcept { return phase_ == phase::empty && !planned_; }
+  [[nodiscard]] bool is_writing() const noexcept { return planned_.has_value(); }
   /// Why the group rebalanced lately, the newest last. Several causes may share a generation.
   [[nodiscard]] const std::deque<rebalance_event>& recent() const noexcept { return recent_; }
 
@@ -151,7 +156,6 @@ class classic_group {
 
   [[nodiscard]] error_code judge_member(std::string_view member,
                                         const std::optional<std::string>& instance) const noexcept;
-  [[nodiscard]] error_code judge_join(const classic_join& request) const;
   [[nodiscard]] classic_member* find(std::string_view member) noexcept;
   [[nodiscard]] classic_member* holder_of(const std::optional<std::string>& instance) noexcept;
   void handle(classic_join&& request, std::uint64_t now_ns);

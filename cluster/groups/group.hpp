@@ -15,6 +15,7 @@
 
 #include "cluster/groups/assignor.hpp"
 #include "cluster/groups/gap_book.hpp"
+#include "cluster/groups/group_configured.hpp"
 #include "cluster/groups/group_entry_kind.hpp"
 #include "cluster/metadata/topology.hpp"
 #include "cluster/mirror/group_origin.hpp"
@@ -580,7 +581,7 @@ using group_entry =
                  classic_kept, positions_removed, committer_changed, offsets_pending,
                  offsets_settled, positions_restored, offsets_placed, groups_idle, groups_expired,
                  gaps_checked, offsets_reset, gaps_kept, offsets_copied, origin_kept,
-                 resets_tracked, reset_marks_kept, offsets_merged>;
+                 resets_tracked, reset_marks_kept, offsets_merged, group_configured>;
 
 /// The same as a build of format level 1 reads it: offsets in bytes alone.
 [[nodiscard]] group_entry in_first_format(group_entry entry);

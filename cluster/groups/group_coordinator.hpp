@@ -123,6 +123,11 @@ class group_coordinator {
   /// The planned entry was applied.
   void settled(std::uint64_t now_ns);
 
+  /// Returns whether the table has all that is to change.
+  [[nodiscard]] bool is_settled(std::uint64_t now_ns) const noexcept {
+    return !planned_ && !noting_ && !anything_to_do(now_ns);
+  }
+
   /// What the table says to a member. Errors: unknown_member.
   [[nodiscard]] result<heartbeat_reply> status_of(member_number member);
   /// When the next session ends, if nobody is heard until then.

@@ -102,6 +102,9 @@ bool consistent(const offsets_merged& entry) {
   return !entry.group.empty() && ascending(entry.offsets, &partition_offset::at) &&
          std::ranges::all_of(entry.offsets, &partition_offset::has_source);
 }
+bool consistent(const group_configured& entry) {
+  return !entry.group.empty();
+}
 bool consistent(const origin_kept& entry) {
   return !entry.group.empty();
 }

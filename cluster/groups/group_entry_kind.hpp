@@ -41,13 +41,14 @@ enum class group_entry_kind : std::uint8_t {
   resets_tracked = 0x6d,
   reset_marks_kept = 0x6e,
   offsets_merged = 0x6f,
+  configured = 0x70,
 };
 
 /// Returns whether entries of this kind belong to consumer groups. Transactions share their logs.
 [[nodiscard]] constexpr bool is_group_entry(std::uint8_t number) noexcept {
   const auto kind = static_cast<group_entry_kind>(number);
   return (kind >= group_entry_kind::changed && kind <= group_entry_kind::positions_restored) ||
-         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::offsets_merged);
+         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::configured);
 }
 
 } // namespace lance::cluster

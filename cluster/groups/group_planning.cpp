@@ -102,12 +102,14 @@ void group_coordinator::choose_targets(group_row& next) const {
 }
 
 // A removal that the previous coordinator did not finish leaves a member without targets, and its
-// row does not say so when another rebalance followed.
+// row does not say so when another rebalance followed. A group that was classic may have places
+// without a target.
 bool group_coordinator::inherited_unfair(const group_row& row) const {
   const auto has_target = [&](const group_member& member) {
     return std::ranges::find(row.places, member.number, &group_place::target) != row.places.end();
   };
-  if (std::ranges::all_of(row.members, has_target))
+  if (std::ranges::all_of(row.members, has_target) &&
+      std::ranges::count(row.places, nobody, &group_place::target) == 0)
     return false;
   auto fair = row;
   choose_targets(fair);

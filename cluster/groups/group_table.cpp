@@ -68,7 +68,7 @@ std::size_t memory_of_rows(const group_table::group_state& group) noexcept {
 
 std::size_t group_table::memory_bytes() const noexcept {
   return row_bytes_ + offset_count_ * offset_memory_bytes + metadata_bytes_ + pending_bytes_ +
-         gap_bytes_;
+         gap_bytes_ + configs_.size() * config_memory_bytes;
 }
 
 double group_table::fill() const noexcept {
@@ -578,6 +578,8 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
     if (of.idle_since)
       entries.push_back(encode(groups_idle{*of.idle_since, false, {name}}));
   }
+  for (const auto& [name, config] : configs_)
+    entries.push_back(encode(group_configured{name, config}));
   // This entry comes last, so that loading the offsets uses up no marks.
   if (last_reset_mark_)
     entries.push_back(encode(resets_tracked{*last_reset_mark_}));

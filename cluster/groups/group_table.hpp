@@ -30,6 +30,9 @@ inline constexpr std::size_t group_metadata_bytes_max = 64 * MiB;
 /// The offsets of all open transactions may take this memory, which holds 150,000 of them.
 inline constexpr std::size_t pending_offsets_bytes_max = 64 * MiB;
 
+/// The settings of a group take at most this memory, with its name.
+inline constexpr std::size_t config_memory_bytes = 352;
+
 class group_table {
  public:
   struct group_state {
@@ -115,6 +118,11 @@ class group_table {
   [[nodiscard]] const std::map<std::string, group_state, std::less<>>& groups() const noexcept {
     return groups_;
   }
+  [[nodiscard]] wire::group_config config_of(std::string_view group) const noexcept;
+  [[nodiscard]] const std::map<std::string, wire::group_config, std::less<>>&
+  configs() const noexcept {
+    return configs_;
+  }
   /// Estimates the memory of all groups, members and offsets (group_sizes.hpp).
   [[nodiscard]] std::size_t memory_bytes() const noexcept;
   /// Returns by how much memory_bytes() grows if the group commits this offset.
@@ -137,7 +145,8 @@ class group_table {
   friend bool operator==(const group_table& a, const group_table& b) {
     return a.next_member_ == b.next_member_ && a.age_s_ == b.age_s_ &&
            a.new_cluster_ == b.new_cluster_ && a.tracks_gaps_ == b.tracks_gaps_ &&
-           a.last_reset_mark_ == b.last_reset_mark_ && a.groups_ == b.groups_;
+           a.last_reset_mark_ == b.last_reset_mark_ && a.groups_ == b.groups_ &&
+           a.configs_ == b.configs_;
   }
 
  private:
@@ -168,6 +177,7 @@ class group_table {
   result<> change(const origin_kept& entry);
   result<> change(const resets_tracked& entry);
   result<> change(const reset_marks_kept& entry);
+  result<> change(const group_configured& entry);
   group_state& put_copies(const std::string& group, const group_origin& origin,
                           std::span<const partition_offset> offsets);
   void change_gaps(group_state& of, const auto& edit);
@@ -180,6 +190,7 @@ class group_table {
 
   std::size_t offsets_max_;
   std::map<std::string, group_state, std::less<>> groups_;
+  std::map<std::string, wire::group_config, std::less<>> configs_;
   std::size_t offset_count_ = 0;
   std::size_t metadata_bytes_ = 0;
   std::size_t row_bytes_ = 0;

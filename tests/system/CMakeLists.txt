@@ -95,6 +95,7 @@ lance_system_test("compaction, tools" SCRIPT compaction/compaction_tools_test.py
 
 lance_system_test("consumer groups" SCRIPT groups/group_test.py)
 lance_system_test("consumer groups of Kafka's clients" SCRIPT groups/kafka_groups_test.py)
+lance_system_test("consumer groups change their protocol" SCRIPT groups/mixed_groups_test.py)
 lance_system_test("gaps of consumer groups" SCRIPT groups/gaps_test.py ARGS OneNode ThreeNodes)
 lance_system_test("gaps of groups with members" SCRIPT groups/gap_members_test.py)
 

@@ -139,6 +139,10 @@ std::string many_lines(const group_view& view, bool records_first) {
     lines.add("protocol",
               group.protocol_type + (group.protocol.empty() ? "" : ", ") + group.protocol);
   }
+  if (const auto ms = group.consumer_session_timeout_ms; ms != 0)
+    lines.add("setting", "consumer.session.timeout.ms=" + std::to_string(ms));
+  if (const auto ms = group.consumer_heartbeat_interval_ms; ms != 0)
+    lines.add("setting", "consumer.heartbeat.interval.ms=" + std::to_string(ms));
   lines.add("members", group.members.size());
   for (const auto& member : group.members)
     lines.add_line(line_of(member));

@@ -63,6 +63,8 @@ std::vector<std::byte> payload_of(command code) {
   case command::commit_group_positions:
   case command::get_group_positions:
   case command::delete_group_positions:
+  case command::get_group_config:
+  case command::set_group_config:
   case command::classic_group:
   case command::commit_classic_group:
   case command::transaction_request:
@@ -152,6 +154,8 @@ const std::map<command, needs> table{
     {command::classic_group, needs::group},
     {command::commit_classic_group, needs::group},
     {command::delete_group_positions, needs::admin},
+    {command::get_group_config, needs::any},
+    {command::set_group_config, needs::admin},
     {command::describe_storage, needs::knowing},
     {command::get_node_reports, needs::knowing},
     {command::transaction_request, needs::group},

@@ -159,6 +159,8 @@ class Matrix(Auth):
                 {"member"}, "done"),
             "delete_group_positions": (
                 group + struct.pack("<III", 1, topic, 0), {"keeper"}, "INVALID_REQUEST"),
+            "get_group_config": (group, some, "done"),
+            "set_group_config": (group + bytes(9), {"keeper"}, "done"),
             "remove_group_member": (group + b"\x01m", {"keeper"}, "done"),
             "delete_group": (group, {"keeper"}, "INVALID_REQUEST"),  # until its session ends
             # Rules name a transactional id as they name a group.

@@ -42,6 +42,7 @@ PRINCIPALS_LEVEL = 5  # In a cluster founded at this level or later, subjects ar
 FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.TransactionsAndCompaction,
             offsets_in_upgrade.OffsetsWithoutPlace, throttles_in_upgrade.Throttles,
             long_ids_in_upgrade.LongTransactionalIds, groups_in_upgrade.GroupsNeverExpire,
+            groups_in_upgrade.MixedGroupsAndSettings,
             keep_for_in_upgrade.KeepFor, issuers_in_upgrade.Issuers,
             retention_rule_in_upgrade.RetentionRule,
             factor_in_upgrade.PartitionFactor,
