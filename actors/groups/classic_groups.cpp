@@ -168,7 +168,9 @@ void classic_groups::pump(const std::string& group) {
   if (known == led_.end())
     return;
   auto row = known->second.core.plan(now_ns_);
-  give_answers(known->second);
+  // The last member's LeaveGroup waits for the entry, so that its client can then delete the group.
+  if (const auto& core = known->second.core; !core.is_writing() || !core.row().members.empty())
+    give_answers(known->second);
   if (row)
     return write(group, *std::move(row));
   const auto* state = table_.find(group);

@@ -176,6 +176,21 @@ TEST_CASE("a consumer of Kafka joins, commits, and is seen as other members are"
   CHECK_FALSE(list[0].rebalancing);
 }
 
+TEST_CASE("LeaveGroup: the last member's response waits until the group is stored as empty") {
+  replicated_log disk;
+  kafka_clients here{disk};
+  const auto member = here.enter();
+  control_request request;
+  request.from.ticket = ++here.node.tickets;
+  request.code = command::classic_group;
+  request.payload =
+      handed_on(leave_group_request{.group_id = "readers", .members = {{member.id, {}, {}}}}, 3);
+  here.node.core.handle(request, here.node.now);
+  CHECK(here.find(request.from.ticket) == nullptr);
+  here.node.settle();
+  CHECK(here.find(request.from.ticket) != nullptr);
+}
+
 TEST_CASE("a group goes from Kafka's clients to LANCE's and back, and keeps its offsets") {
   replicated_log disk;
   kafka_clients here{disk};
