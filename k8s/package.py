@@ -16,6 +16,7 @@ import shutil
 import subprocess
 import sys
 import tarfile
+import time
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -171,9 +172,12 @@ def image(name: str, layers: list[Files], config: dict[str, object], level: int 
     platform = {"os": "linux", "architecture": system.architecture()}
     tars = [archive(layer) for layer in layers]
     rootfs = {"type": "layers", "diff_ids": [digest_of(tar) for tar in tars]}
+    created = time.gmtime(int(os.environ.get("SOURCE_DATE_EPOCH", "0")))
+    description = {**platform, "created": time.strftime("%Y-%m-%dT%H:%M:%SZ", created),
+                   "config": config, "rootfs": rootfs}
     manifest = {
         "schemaVersion": 2, "mediaType": MEDIA_TYPE + "manifest.v1+json",
-        "config": blob("config.v1+json", encoded({**platform, "config": config, "rootfs": rootfs})),
+        "config": blob("config.v1+json", encoded(description)),
         "layers": [blob("layer.v1.tar+gzip", gzip.compress(tar, level, mtime=0)) for tar in tars]}
     config_path, *layer_paths = files
     files["manifest.json"] = encoded([{"Config": config_path, "RepoTags": [name],

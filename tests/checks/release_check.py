@@ -23,6 +23,7 @@ PARTS = {
     "wheel": ["package --test Wheel"],
     "arm64": ["arm64", "package --arch arm64 --test"],
     "image": ["image"],
+    "containers": ["containers"],
     "kubernetes": ["kubernetes"],
     "console": ["console"],
     "schemas": ["schemas"],

@@ -29,6 +29,7 @@ inside() {
   export PATH=$tools/usr/bin:$tools/usr/sbin:$PATH
   export DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=$place/client
   export TESTCONTAINERS_RYUK_DISABLED=true # Ryuk would get the engine's socket.
+  export TESTCONTAINERS_HOST_OVERRIDE=localhost # Otherwise it may pull an image to find the host.
   mkdir -p "$DOCKER_CONFIG/cli-plugins"
   ln -s "$tools/usr/bin/docker-compose" "$DOCKER_CONFIG/cli-plugins/"
   printf 'version = 2\ndisabled_plugins = ["%s", "%s"]\n' \
