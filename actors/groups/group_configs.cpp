@@ -33,7 +33,7 @@ void group_log::configure(const control_request& request) {
   const auto after = with_change(before, asked->change);
   for (const auto& each : wire::known_group_settings)
     if (const auto ms = after.*each.value; ms != 0 && (ms < each.least || ms > each.most))
-      return host_.refuse(to, errc::invalid_request, rule_of(each));
+      return host_.refuse(to, errc::invalid_request, wire::rule_of(each));
   if (const auto ms = effective(after).session_timeout_ms; after.heartbeat_interval_ms >= ms)
     return host_.refuse(to, errc::invalid_request,
                         "consumer.heartbeat.interval.ms must be less than "

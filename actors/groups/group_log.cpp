@@ -95,6 +95,8 @@ result<errc> group_log::apply(byte_view entry, std::uint64_t now_ns) {
     count_memory();
   else if (const auto* expired = std::get_if<cluster::groups_expired>(&*decoded))
     log_expiry(*expired);
+  else if (taken)
+    follow_kind(*decoded);
   return taken ? errc{} : taken.error().code;
 }
 

@@ -267,6 +267,7 @@ class group_log final : public state_machine {
   void make_mixed(const control_request& join, const std::string& group,
                   std::optional<cluster::assignment_strategy> strategy);
   void look_at_mixed_groups();
+  void follow_kind(const cluster::group_entry& applied);
   void convert(const std::string& group, const cluster::group_entry& entry);
   [[nodiscard]] bool hold_for_conversion(const control_request& request, std::string_view group);
   [[nodiscard]] bool takes_classic_members(const std::string& group, const led_group& one) const;

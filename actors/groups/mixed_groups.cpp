@@ -93,6 +93,23 @@ void group_log::convert(const std::string& group, const cluster::group_entry& en
   });
 }
 
+// A conversion whose outcome was unknown may be applied after the former kind of coordinator has
+// resumed its work.
+void group_log::follow_kind(const cluster::group_entry& applied) {
+  if (const auto* classic = std::get_if<cluster::classic_changed>(&applied);
+      classic != nullptr && !classic->row.members.empty()) {
+    if (const auto former = led_.extract(classic->group)) {
+      refuse_waiting(former.mapped());
+      classic_.resume(classic->group);
+    }
+  } else if (const auto* mixed = std::get_if<cluster::group_changed>(&applied);
+             mixed != nullptr && !mixed->row.members.empty() &&
+             classic_.has_members(mixed->row.name)) {
+    classic_.hand_over(mixed->row.name);
+    (void)lead(mixed->row.name, now_ns_);
+  }
+}
+
 bool group_log::hold_for_conversion(const control_request& request, std::string_view group) {
   constexpr std::size_t held_bytes_max = 4 * MiB; // a join and a commit of every member
   const auto at = conversions_.find(group);

@@ -38,7 +38,7 @@ topic_outcome<> add_group_setting(wire::group_config& change, config_operation o
     return group_config_error(error_code::invalid_config, std::string{name} + " is no list");
   const auto number = wire::number_in(value.value_or(""));
   if (!number || *number < known->least || *number > known->most)
-    return group_config_error(error_code::invalid_config, rule_of(*known));
+    return group_config_error(error_code::invalid_config, wire::rule_of(*known));
   to = static_cast<std::uint32_t>(*number);
   return {};
 }
