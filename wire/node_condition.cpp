@@ -25,6 +25,10 @@ result<node_condition> decode_node_condition(byte_view body) {
     return fail(errc::invalid_request);
   if (condition && condition->transaction && !valid_group_name(condition->transaction->id))
     return fail(errc::invalid_request);
+  if (condition && !std::ranges::all_of(condition->listeners, [](const auto& each) {
+        return showable(each.name) && showable(each.address);
+      }))
+    return fail(errc::invalid_request);
   return condition;
 }
 

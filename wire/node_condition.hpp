@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
@@ -76,6 +77,19 @@ struct held_transaction {
   friend bool operator==(const held_transaction&, const held_transaction&) = default;
 };
 
+/// The address that a node advertises to the clients of a named listener.
+struct listener_address {
+  std::string name{};
+  std::string address{};
+  static void layout(auto& self, auto& io) {
+    io("name", self.name, {.bytes_max = condition_text_bytes_max});
+    io("address", self.address, {.bytes_max = 255});
+  }
+  friend bool operator==(const listener_address&, const listener_address&) = default;
+};
+/// Nodes that read this format level accept conditions that are long enough for all listeners.
+inline constexpr std::uint32_t listeners_level = 6;
+
 struct node_condition {
   std::string version{};                   ///< e.g. "0.3.0"
   std::string commit{};                    ///< empty: not known
@@ -89,6 +103,8 @@ struct node_condition {
   std::optional<impairment> impaired{}; ///< The node is handed no logs to lead.
   std::uint64_t partitions_max = 0; ///< The node has memory for so many replicas. 0 means unknown.
   std::optional<bool> reads_bucket{}; ///< None without a bucket, and before 0.6.0.
+  /// Empty on a node without named listeners. Only other nodes get the list, clients do not.
+  std::vector<listener_address> listeners{};
   static void layout(auto& self, auto& io) {
     io("version", self.version, {.bytes_max = condition_text_bytes_max});
     io("commit", self.commit, {.sparse = true, .bytes_max = condition_text_bytes_max});
@@ -102,6 +118,7 @@ struct node_condition {
     io("impaired", self.impaired, {.sparse = true, .open = true});
     io("partitions_max", self.partitions_max, {.sparse = true});
     io("reads_bucket", self.reads_bucket, {.sparse = true});
+    io("listeners", self.listeners, {.sparse = true, .count_max = 32});
   }
   friend bool operator==(const node_condition&, const node_condition&) = default;
 };

@@ -53,7 +53,9 @@ result<peer_header> judge_peer_header(byte_view bytes, bool greeted) noexcept {
     return fail(errc::bad_frame);
   const bool greeting = greets(header->kind);
   const bool brief = greeting || header->kind == peer_kind::condition;
-  const auto body_max = brief ? peer_greeting_bytes_max : peer_body_bytes_max;
+  const auto body_max = greeting ? peer_greeting_bytes_max
+                        : brief  ? peer_condition_bytes_max
+                                 : peer_body_bytes_max;
   const bool has_bulk = !brief && header->kind != peer_kind::messages &&
                         header->kind != peer_kind::leaders && header->kind != peer_kind::relay;
   const auto bulk_max = has_bulk ? peer_bulk_bytes_max : 0;

@@ -38,6 +38,8 @@ inline constexpr std::uint32_t peer_body_bytes_max = 512 * KiB;
 inline constexpr std::uint32_t peer_bulk_bytes_max = 17 * MiB;
 /// Before the hello was answered, nobody sends more.
 inline constexpr std::uint32_t peer_greeting_bytes_max = 1024;
+/// Before 0.6.0 a condition had the bound of a greeting.
+inline constexpr std::uint32_t peer_condition_bytes_max = 16 * KiB;
 
 struct peer_header {
   peer_kind kind{};

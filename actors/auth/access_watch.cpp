@@ -67,7 +67,9 @@ access_watch::access_watch(storage::disk& door, const config::config& values)
     : door_(door), auth_(values.auth),
       tokens_(values.auth.token_file.empty() ? storage::layout::join(values.node.data_dir, "tokens")
                                              : values.auth.token_file),
-      certificates_(!values.tls.ca.empty()), tokens_expected_(!values.auth.token_file.empty()) {}
+      certificates_(std::ranges::any_of(config::listeners_of(values),
+                                        [](const auto& each) { return !each.ca.empty(); })),
+      tokens_expected_(!values.auth.token_file.empty()) {}
 
 result<std::unique_ptr<access_watch>>
 access_watch::make(storage::disk& door, const config::config& values, std::string& why) {

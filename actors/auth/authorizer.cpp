@@ -102,6 +102,8 @@ permission authorizer::decide(const needed_right& right, std::string_view acl_na
                               std::string_view rule_name) const noexcept {
   if (unlimited_)
     return permission::allowed;
+  if (who_.must_log_in())
+    return permission::not_authenticated;
   if (!book_.complete) // A DENY may be among what is not known yet.
     return permission::not_yet;
   const auto verdict = book_.acls.judge(client_, right.operation, right.resource, acl_name);

@@ -72,6 +72,8 @@ class authorizer {
   [[nodiscard]] bool can_decide() const noexcept { return !book_.enabled || book_.complete; }
   /// Tells whether the client is authenticated, or a rule or an ACL admits anonymous clients.
   [[nodiscard]] bool is_admitted() const noexcept {
+    if (who_.must_log_in())
+      return false;
     return who_.known() || (book_.follows_kafka() ? !who_.by_http : book_.anonymous);
   }
   /// Returns the answer to a client that lacks a right: a token may help one that has shown none.

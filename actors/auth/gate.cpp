@@ -322,6 +322,8 @@ permission judge_request(const access_book& book, const caller& who, command cod
   if (asked.nodes)
     return book.enabled && !who.known() ? permission::not_authenticated
                                         : permission::not_authorized;
+  if (who.must_log_in() && !asked.free)
+    return permission::not_authenticated;
   if (!book.enabled || asked.free || (book.write_only && !asked.right))
     return permission::allowed;
   if (!book.complete)

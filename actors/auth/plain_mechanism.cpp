@@ -14,7 +14,9 @@ sasl_step plain_mechanism::step(byte_view message, const sasl_context& with) {
   const auto password = text.substr(second + 1);
   if (!with.book.enabled)
     return sasl_step::refusal(user, "authentication is disabled on this server");
-  const auto* row = with.book.tokens.find(user);
+  const auto* row = with.listener_user(user);
+  if (row == nullptr)
+    row = with.book.tokens.find(user);
   if (row == nullptr)
     return with.book.complete ? sasl_step::wrong_password(user)
                               : sasl_step{.outcome = sasl_outcome::retry};
@@ -34,7 +36,7 @@ sasl_step plain_mechanism::step(byte_view message, const sasl_context& with) {
   }
   if (row->expired(with.wall_ms / 1000))
     return sasl_step::refusal(user, login_failure::expired);
-  return {.outcome = sasl_outcome::accepted, .login = {.user = row->name}};
+  return {.outcome = sasl_outcome::accepted, .login = with.login_of(*row)};
 }
 
 } // namespace lance::actors

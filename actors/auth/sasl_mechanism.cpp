@@ -10,6 +10,16 @@
 
 namespace lance::actors {
 
+const cluster::token_row* sasl_context::listener_user(std::string_view name) const noexcept {
+  const auto found = std::ranges::find(listener_users, name, &cluster::token_row::name);
+  return found != listener_users.end() ? &*found : nullptr;
+}
+
+client_login sasl_context::login_of(const cluster::token_row& user) const {
+  return listener_user(user.name) == &user ? configured_user_login(user.name)
+                                           : client_login{.user = user.name};
+}
+
 std::vector<std::string_view> sasl_mechanism_names(bool encrypted) {
   std::vector names{runtime::mechanism_name(runtime::scram_hash::sha_256),
                     runtime::mechanism_name(runtime::scram_hash::sha_512)};
@@ -18,8 +28,9 @@ std::vector<std::string_view> sasl_mechanism_names(bool encrypted) {
   return names;
 }
 
-result<std::unique_ptr<sasl_mechanism>> make_sasl_mechanism(std::string_view name, bool encrypted) {
-  if (std::ranges::count(sasl_mechanism_names(encrypted), name) == 0)
+result<std::unique_ptr<sasl_mechanism>>
+make_sasl_mechanism(std::string_view name, std::span<const std::string_view> offered) {
+  if (std::ranges::count(offered, name) == 0)
     return fail(errc::unsupported);
   if (name == plain_mechanism_name)
     return std::make_unique<plain_mechanism>();

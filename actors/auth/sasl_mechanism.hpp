@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -63,6 +64,12 @@ struct sasl_context {
   std::string_view address;
   std::uint64_t now_ns = 0;
   std::uint64_t wall_ms = 0;
+  std::span<const cluster::token_row> listener_users{};
+
+  /// Returns the user that the client's listener defines under this name, or null.
+  [[nodiscard]] const cluster::token_row* listener_user(std::string_view name) const noexcept;
+  /// Returns the login of a user of the book or of the listener.
+  [[nodiscard]] client_login login_of(const cluster::token_row& user) const;
 };
 
 class sasl_mechanism {
@@ -75,10 +82,10 @@ class sasl_mechanism {
 
 inline constexpr std::string_view plain_mechanism_name = "PLAIN";
 
-/// Returns the mechanisms that a connection is offered. A mechanism that shows a secret needs TLS.
+/// Returns the mechanisms that a listener offers by default. One that shows a secret needs TLS.
 [[nodiscard]] std::vector<std::string_view> sasl_mechanism_names(bool encrypted);
-/// Errors: unsupported (the connection is not offered the name), io_failed (no random numbers).
-[[nodiscard]] result<std::unique_ptr<sasl_mechanism>> make_sasl_mechanism(std::string_view name,
-                                                                          bool encrypted);
+/// Errors: unsupported (the name is not offered), io_failed (no random numbers).
+[[nodiscard]] result<std::unique_ptr<sasl_mechanism>>
+make_sasl_mechanism(std::string_view name, std::span<const std::string_view> offered);
 
 } // namespace lance::actors

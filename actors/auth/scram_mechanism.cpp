@@ -2,6 +2,16 @@
 
 namespace lance::actors {
 
+namespace {
+
+// A name may have one password in the cluster and another in JAAS, which Kafka uses only for PLAIN.
+const cluster::token_row* scram_user(const sasl_context& with, std::string_view name) {
+  const auto* stored = with.book.tokens.find(name);
+  return stored != nullptr || !with.book.complete ? stored : with.listener_user(name);
+}
+
+} // namespace
+
 sasl_step scram_mechanism::step(byte_view message, const sasl_context& with) {
   return password_ ? check_proof(as_text(message), with) : challenge(as_text(message), with);
 }
@@ -13,7 +23,7 @@ sasl_step scram_mechanism::challenge(std::string_view message, const sasl_contex
   user_ = *user;
   if (!with.book.enabled)
     return sasl_step::refusal(user_, "authentication is disabled on this server");
-  const auto* row = with.book.tokens.find(user_);
+  const auto* row = scram_user(with, user_);
   if (row == nullptr && !with.book.complete)
     return {.outcome = sasl_outcome::retry};
   if (row == nullptr)
@@ -44,10 +54,11 @@ sasl_step scram_mechanism::check_proof(std::string_view message, const sasl_cont
       turn_ns > with.now_ns)
     return {.outcome = sasl_outcome::wait, .until_ns = turn_ns};
   auto proof = exchange_.finish(message);
-  const auto* row = with.book.tokens.find(user_); // The user may have been revoked or changed.
+  const auto* row = scram_user(with, user_); // The user may have been revoked or changed.
   if (proof && row != nullptr && !row->expired(with.wall_ms / 1000) &&
       row->password(exchange_.hash()) == password_)
-    return {.outcome = sasl_outcome::accepted, .text = *std::move(proof), .login = {.user = user_}};
+    return {
+        .outcome = sasl_outcome::accepted, .text = *std::move(proof), .login = with.login_of(*row)};
   return sasl_step::wrong_password(user_,
                                    with.throttle.record_failure(user_, with.address, with.now_ns));
 }

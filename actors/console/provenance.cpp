@@ -36,6 +36,9 @@ provenance_rules::provenance_rules(const config::config& values, std::string mac
       machine_name_(std::move(machine_name)) {
   for (const auto* own : {&values.network.advertised, &values.network.bind, &values.http.bind})
     hosts_.push_back(http_lower_case(host_in(*own)));
+  for (const auto& each : values.listeners)
+    for (const auto* own : {&each.advertised, &each.bind})
+      hosts_.push_back(http_lower_case(host_in(*own)));
   for (const std::string_view peer : values.replication.peers)
     hosts_.push_back(http_lower_case(host_in(peer.substr(peer.find('@') + 1))));
   for (auto& each : hosts_)

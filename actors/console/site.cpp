@@ -294,7 +294,8 @@ client::connection_options site::connect_as(std::shared_ptr<const delegated_call
 
 // A pasted command names its server, so that it cannot change the cluster of another context.
 std::string site::lnc_options(const http_message& asked, const provenance& from) const {
-  const auto& advertised = with_.values.network.advertised;
+  const auto listener = config::listeners_of(with_.values).front();
+  const auto& advertised = listener.advertised;
   auto server = advertised.empty() ? with_.client_address : advertised;
   if (host_in(server) == "0.0.0.0" || host_in(server) == "::") {
     const auto host =
@@ -302,8 +303,7 @@ std::string site::lnc_options(const http_message& asked, const provenance& from)
     server.replace(0, server.rfind(':'),
                    host.find(':') == std::string::npos ? host : '[' + host + ']');
   }
-  return "--server " + runtime::shell_word(server) +
-         (with_.values.tls.cert.empty() ? "" : " --tls");
+  return "--server " + runtime::shell_word(server) + (listener.has_tls() ? " --tls" : "");
 }
 
 } // namespace

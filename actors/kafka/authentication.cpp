@@ -91,17 +91,19 @@ task<sasl_step> session::log_in(byte_view message) {
 
 task<sasl_handshake_response> session::choose_mechanism(const sasl_handshake_request& request) {
   sasl_handshake_response answer;
-  answer.mechanisms = sasl_mechanism_names(connection_.client.encrypted);
-  auto made = make_sasl_mechanism(request.mechanism, connection_.client.encrypted);
+  const auto& listener = *connection_.client.listener;
+  answer.mechanisms = listener.offered_mechanisms(connection_.client.encrypted);
+  auto made = make_sasl_mechanism(request.mechanism, answer.mechanisms);
   raw_authentication_ = made && head_.version == 0;
   mechanism_.reset();
   if (made) {
     mechanism_ = std::move(*made);
   } else if (made.error().code == errc::unsupported) {
-    answer.error_code = number_of(error_code::unsupported_sasl_mechanism);
-    host_.note_failed_login(
-        connection_, {},
-        "the mechanism is not SCRAM-SHA-256, SCRAM-SHA-512, or PLAIN or OAUTHBEARER over TLS");
+    answer.error_code =
+        number_of(answer.mechanisms.empty() ? error_code::illegal_sasl_state
+                                            : error_code::unsupported_sasl_mechanism);
+    host_.note_failed_login(connection_, {},
+                            listener.mechanism_refusal(connection_.client.encrypted));
   } else {
     answer.error_code = number_of(error_code::unknown_server_error);
   }
@@ -111,10 +113,14 @@ task<sasl_handshake_response> session::choose_mechanism(const sasl_handshake_req
 task<sasl_authenticate_response> session::authenticate(const sasl_authenticate_request& request) {
   sasl_authenticate_response answer;
   if (mechanism_ == nullptr) {
-    auto plain = make_sasl_mechanism(plain_mechanism_name, connection_.client.encrypted);
+    const auto& client = connection_.client;
+    auto plain = make_sasl_mechanism(plain_mechanism_name,
+                                     client.listener->offered_mechanisms(client.encrypted));
     if (!plain) {
       answer.error_code = number_of(error_code::illegal_sasl_state);
-      answer.error_message = "PLAIN is served over TLS only";
+      answer.error_message = keep(client.listener->login == listener_login::optional
+                                      ? "PLAIN is served over TLS only"
+                                      : client.listener->mechanism_refusal(client.encrypted));
       host_.note_failed_login(connection_, {}, *answer.error_message);
       co_return answer;
     }

@@ -17,9 +17,6 @@ namespace lance::actors::kafka {
 
 /// What the operator chose for Kafka's clients ([kafka] in the configuration).
 struct options {
-  /// Clients that came by the second listener see this address as the only broker; empty: all
-  /// nodes.
-  std::string alone{};
   bool auto_create = true;          ///< topics that clients ask for are made
   std::uint32_t num_partitions = 1; ///< of those, and of those made without a number
   std::uint64_t retention_s = 0;    ///< of topics made without `retention.ms`; 0: no limit

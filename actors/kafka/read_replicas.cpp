@@ -33,7 +33,7 @@ std::optional<node_id> find_read_replica(const node_view& view, log_id log, std:
     return std::nullopt;
   const auto serves = [&](const nodes_seen::node& node) {
     return node.rack == rack && node.id != view.self && node.connected && !node.relayed &&
-           !node.lags && has_client_address(node.address) &&
+           !node.lags && has_client_address(node.address_on(view.listener)) &&
            std::ranges::count(report->in_sync, node.id) > 0 &&
            std::ranges::count(view.leaders.replicas(log), node.id) > 0;
   };

@@ -564,7 +564,7 @@ bool session::reads_by_rack() const {
 }
 
 bool session::choose_replicas(std::string_view rack) {
-  const auto node = host_.view();
+  const auto node = view();
   const bool applies = !rack.empty() && reads_by_rack();
   const bool is_near = applies && is_own_rack(node, rack);
   if (auto& followers = connection_.client.followers; followers.has_value() != is_near) {
@@ -679,7 +679,7 @@ void session::tick() {
 // -- addresses -------------------------------------------------------------------------------
 
 bool session::stands_alone() const noexcept {
-  return connection_.client.by_second && !tools_->chosen.alone.empty();
+  return connection_.client.listener->alone;
 }
 
 request_context::endpoint session::address_of(node_id node) {
@@ -695,11 +695,11 @@ request_context::endpoint session::address_of(node_id node) {
       port = port * 10 + (digit - '0');
     return {host, port};
   };
-  if (stands_alone())
-    return parts(tools_->chosen.alone);
+  const auto& listener = *connection_.client.listener;
+  if (listener.alone)
+    return parts(listener.advertised);
   const auto seen = host_.view();
-  const auto found = std::ranges::find(seen.nodes.list, node, &nodes_seen::node::id);
-  const auto told = found == seen.nodes.list.end() ? endpoint{} : parts(found->address);
+  const auto told = parts(listener.address_of(node, seen.self, seen.nodes));
   const bool anywhere = told.host.empty() || told.host == "0.0.0.0" || told.host == "::";
   if (node != seen.self || !anywhere)
     return told;

@@ -78,7 +78,11 @@ class session final : public client_protocol, private request_context, private c
   void resume_in_next_turn(std::coroutine_handle<> who) override {
     input_.again().await_suspend(who);
   }
-  node_view view() override { return host_.view(); }
+  node_view view() override {
+    auto seen = host_.view();
+    seen.listener = connection_.client.listener->name;
+    return seen;
+  }
   bool may_describe(std::string_view topic) override {
     return rights().has(cluster::rights::describe_topic, topic);
   }

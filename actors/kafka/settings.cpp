@@ -190,11 +190,11 @@ std::vector<setting> settings_of_node(request_context& node) {
   const auto at = node.address_of(node.view().self);
   const std::string host{at.host};
   const bool ip6 = host.find(':') != std::string::npos;
-  auto all =
-      settings_of(broker_facts{chosen.num_partitions, chosen.retention_s, chosen.auto_create,
-                               static_cast<std::uint32_t>(node.view().nodes.list.size()),
-                               (ip6 ? "[" + host + "]" : host) + ":" + std::to_string(at.port),
-                               chosen.group_retention_s(), chosen.node.remote.has_bucket});
+  auto all = settings_of(broker_facts{
+      chosen.num_partitions, chosen.retention_s, chosen.auto_create,
+      static_cast<std::uint32_t>(node.view().nodes.list.size()),
+      (ip6 ? "[" + host + "]" : host) + ":" + std::to_string(at.port), chosen.group_retention_s(),
+      chosen.node.remote.has_bucket, std::string{node.view().listener}});
   const auto defaults = split_topic_defaults(chosen.topic_settings);
   for (auto& each : all) {
     if (each.name == "default.replication.factor" && chosen.replicas != 0)

@@ -263,7 +263,7 @@ std::vector<setting> settings_of(const broker_facts& broker) {
   const auto replicas = std::min(broker.nodes, 3U);
   using enum wire::setting_type;
   std::vector<setting> all{
-      {"advertised.listeners", "CLIENTS://" + broker.address, list},
+      {"advertised.listeners", broker.listener + "://" + broker.address, list},
       {"auto.create.topics.enable", broker.auto_create ? "true" : "false", boolean},
       {"default.replication.factor", number(replicas), integer},
       {"log.cleanup.policy", "delete", list},

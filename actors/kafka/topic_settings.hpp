@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/listener.hpp"
 #include "wire/control_json.hpp"
 #include "wire/kafka/error_code.hpp"
 #include "wire/known_settings.hpp"
@@ -87,6 +88,7 @@ struct broker_facts {
   std::string address{};               ///< Clients reach the node at this address.
   std::uint64_t group_retention_s = 0; ///< With 0, consumer groups never expire.
   bool has_bucket = false;
+  std::string listener{config::default_listener_name}; ///< The listener of `address`.
 };
 [[nodiscard]] std::vector<setting> settings_of(const broker_facts& broker);
 

@@ -51,8 +51,11 @@ struct caller {
   std::optional<client_login> login{};
   /// The console acts for this caller. If its login ends, it is not Kafka's User:ANONYMOUS.
   bool by_http = false;
+  bool by_sasl_listener = false;
 
   [[nodiscard]] bool known() const noexcept { return !identities.empty(); }
+  /// Such a caller has no right, whatever the ACLs for User:ANONYMOUS and auth.write_only say.
+  [[nodiscard]] bool must_log_in() const noexcept { return by_sasl_listener && !known(); }
   /// Returns the identities without groups, for quotas and for the log.
   [[nodiscard]] std::string name() const {
     std::string text;

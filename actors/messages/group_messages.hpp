@@ -4,14 +4,17 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <caf/actor.hpp>
 #include <caf/allowed_unsafe_message_type.hpp>
 
 #include "actors/messages/group_policy.hpp"
+#include "config/listener.hpp"
 #include "wire/frame.hpp"
 #include "wire/move_throttles.hpp"
+#include "wire/node_condition.hpp"
 #include "wire/topic_settings.hpp"
 
 namespace lance::actors {
@@ -73,11 +76,29 @@ struct nodes_seen {
     bool relayed = false;        ///< Only other nodes reach it.
     bool reached_by_peer =
         false; ///< It is not connected, but another node says that it reaches it.
+    /// Its named listeners; none until it has sent its condition.
+    std::optional<std::vector<wire::listener_address>> listeners{};
+
+    /// Returns the node's address for the clients of a listener, or an empty text.
+    [[nodiscard]] std::string_view address_on(std::string_view listener) const noexcept {
+      if (!listeners || listeners->empty())
+        return listener == config::default_listener_name ? std::string_view{address} : "";
+      for (const auto& each : *listeners)
+        if (each.name == listener)
+          return each.address;
+      return {};
+    }
     friend bool operator==(const node&, const node&) = default;
   };
   std::string cluster; ///< its id, as hello_reply::cluster; empty: there is none yet
   std::vector<node> list{};
   wire::throttle_table throttles{};
+  [[nodiscard]] const node* find(node_id id) const noexcept {
+    for (const auto& each : list)
+      if (each.id == id)
+        return &each;
+    return nullptr;
+  }
   [[nodiscard]] std::vector<node_id> relayed_nodes() const {
     std::vector<node_id> ids;
     for (const auto& each : list)

@@ -6,6 +6,16 @@
 
 namespace lance::actors {
 
+namespace {
+
+wire::node_condition condition_for(std::uint32_t formats, wire::node_condition own) {
+  if (formats < wire::listeners_level)
+    own.listeners.clear();
+  return own;
+}
+
+} // namespace
+
 void connected_nodes::write(const other& to, std::vector<std::byte> frames) const {
   if (!frames.empty())
     send_(to.broker, peer_write{std::move(frames), nullptr});
@@ -17,7 +27,7 @@ void connected_nodes::say(const wire::node_condition& own) {
   own_ = own;
   for (auto& [node, each] : others_)
     if (each.broker)
-      write(each, each.outbox.say(own_));
+      write(each, each.outbox.say(condition_for(each.formats, own_)));
 }
 
 void connected_nodes::linked(const peer_link& what, std::uint64_t now_ns) {
@@ -37,7 +47,7 @@ void connected_nodes::linked(const peer_link& what, std::uint64_t now_ns) {
     return;
   }
   fresh.broker = what.broker;
-  write(fresh, fresh.outbox.say(own_));
+  write(fresh, fresh.outbox.say(condition_for(fresh.formats, own_)));
 }
 
 void connected_nodes::heard(const peer_condition& what) {

@@ -100,6 +100,7 @@ struct metadata_options {
   std::string http;    ///< shown by Hello
   /// For a node that runs alone: its address that clients get; empty: as they reached it.
   std::string advertised;
+  std::vector<wire::listener_address> listeners; ///< See wire::node_condition.
   std::function<std::uint64_t()> flush_ns = [] { return std::uint64_t{0}; }; ///< shown by Hello
   wire::retention retention; ///< of topics without limits of their own
   std::uint64_t retention_grace_s = 60;

@@ -189,6 +189,7 @@ wire::cluster_node metadata_actor::health_part::row_of(const cluster::node_row& 
   if (row.condition) { // Rows go to clients that may have no right to see an id or a partition.
     row.condition->transaction.reset();
     row.condition->compaction.reset();
+    row.condition->listeners.clear();
   }
   for (const auto& [log, placed] : actor_.contents_.places.logs())
     row.replicas += placed.on(node.id) ? 1 : 0;

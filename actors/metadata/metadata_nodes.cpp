@@ -404,6 +404,7 @@ wire::node_condition metadata_actor::node_part::own_condition() const {
   own.reads_bucket = all.reads_bucket();
   own.impaired = impaired();
   own.partitions_max = all.partitions_max;
+  own.listeners = all.listeners;
   return own;
 }
 

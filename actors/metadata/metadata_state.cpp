@@ -207,6 +207,8 @@ void metadata_actor::state_part::tell_nodes() {
                                   condition->unready != wire::unready_reason::starting &&
                                   condition->unready != wire::unready_reason::catching_up,
                        .lags = lags_in_internal_logs(node)});
+    if (condition)
+      present.back().listeners = condition->listeners;
   }
   for (const auto node : relay_.relayed()) // The condition of such a node is not known.
     present.push_back({.id = node, .started = false, .relayed = true});

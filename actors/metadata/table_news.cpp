@@ -73,6 +73,9 @@ std::optional<nodes_seen> table_news::nodes(std::string cluster,
         found != connected.end() ? *found : nodes_seen::node{.id = id, .connected = false});
     node.address = address_for_clients(row.client);
     node.rack = row.rack;
+    if (!node.listeners && told_nodes_) // A node keeps its addresses while it is not connected.
+      if (const auto* before = told_nodes_->find(id))
+        node.listeners = before->listeners;
     if (node.connected || node.reached_by_peer)
       continue;
     const auto before = absent_before.find(id);

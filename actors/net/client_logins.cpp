@@ -25,6 +25,19 @@ static_assert(login_failure::wrong_credentials == wire::authenticate_text::unkno
 constexpr std::string_view too_many_groups_text =
     "ACLs and rules name more than 60 groups of this user";
 
+// LWP names no mechanism. A stored token shows its secret as PLAIN does, and LWP's only way to log
+// in with a password is SCRAM, so that PLAIN admits it too.
+bool accepts_lwp_login(const client_notes& client, std::string_view message) {
+  if (client.listener->login == listener_login::optional)
+    return true;
+  return std::ranges::any_of(
+      client.listener->offered_mechanisms(client.encrypted), [&](std::string_view each) {
+        if (message.starts_with(wire::scram_login_mark))
+          return each != bearer_mechanism_name;
+        return each == (looks_like_jwt(message) ? bearer_mechanism_name : plain_mechanism_name);
+      });
+}
+
 void answer_login(connection& from, bool good, std::string_view text) {
   from.answer(wire::command::authenticate_response,
               wire::encode(wire::authenticate_reply{good, text}));
@@ -48,11 +61,14 @@ const access_book& client_logins::book() {
 }
 
 bool client_logins::knows(const connection& which) {
+  if (which.client.current_caller().must_log_in())
+    return false;
   return which.client.who != nullptr || book().anonymous || book_->write_only || !book_->enabled;
 }
 
 std::uint32_t client_logins::payload_limit_of(const connection& which) {
-  const bool stranger = book().enabled && !book_->anonymous && which.client.who == nullptr;
+  const bool stranger = book().enabled && which.client.who == nullptr &&
+                        (!book_->anonymous || which.client.stranger.must_log_in());
   const auto login_bytes = book_->issuers != nullptr ? issuer_frame_bytes : stranger_frame_bytes;
   return stranger ? std::min(login_bytes, with_.max_frame_bytes) : with_.max_frame_bytes;
 }
@@ -94,10 +110,10 @@ void client_logins::sweep(std::uint64_t now_ns) {
   if (!book().enabled)
     return;
   drop_revoked_logins();
-  if (book_->write_only || book_->anonymous)
-    return;
+  const bool serves_strangers = book_->write_only || book_->anonymous;
   for (const auto& each : with_.connections)
     if (each->open() && each->client.who == nullptr &&
+        (!serves_strangers || each->client.stranger.must_log_in()) &&
         now_ns - each->client.begun_ns > stranger_limit_ns) {
       each->close();
       with_.metrics.add(counter::errors_auth);
@@ -159,6 +175,8 @@ std::optional<std::string_view> client_logins::log_in(connection& which, client_
 
 void client_logins::identify(connection& which, const runtime::tls_session& tls) {
   auto who = which.client.stranger;
+  if (who.by_sasl_listener) // As in Kafka, only the login names the user there.
+    return;
   for (const auto& each : tls.peer_identities())
     who.identities.push_back(wire::certificate_identity(each));
   (void)book();
@@ -215,7 +233,8 @@ sasl_step client_logins::take_sasl_step(connection& from, sasl_mechanism& mechan
                 .passwords = passwords_,
                 .address = from.client.stranger.address,
                 .now_ns = from.now_ns(),
-                .wall_ms = with_.host.wall_ms()});
+                .wall_ms = with_.host.wall_ms(),
+                .listener_users = from.client.listener->users});
   if (step.outcome == sasl_outcome::accepted)
     if (const auto why = log_in(from, step.login))
       step = sasl_step::refusal(step.login.user, *why);
@@ -233,6 +252,8 @@ void client_logins::authenticate(connection& from, byte_view payload) {
     note_failure(from, {}, why);
     answer_login(from, false, why);
   };
+  if (!accepts_lwp_login(from.client, as_text(payload)))
+    return refuse_at_once(from.client.listener->mechanism_refusal(from.client.encrypted));
   if (const auto text = as_text(payload); text.starts_with(wire::scram_login_mark)) {
     if (from.client.sasl == nullptr) {
       auto nonce = runtime::make_secret();
@@ -327,7 +348,8 @@ void client_logins::report_failure(const connection& of, std::string_view user,
     report("login_failed", why);
   else if (user.empty())
     report("unknown_token", "the token is unknown, or was revoked");
-  else if (book_->tokens.find(user) == nullptr)
+  else if (book_->tokens.find(user) == nullptr &&
+           std::ranges::count(of.client.listener->users, user, &cluster::token_row::name) == 0)
     report("unknown_user", "no user or token has this name");
   else
     report("wrong_password", "the password or token is not that of the user");

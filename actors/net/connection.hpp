@@ -14,6 +14,7 @@
 #include "actors/auth/audit_log.hpp"
 #include "actors/clients/client_activity.hpp"
 #include "actors/messages/caller.hpp"
+#include "actors/net/client_listener.hpp"
 #include "actors/net/follower_ways.hpp"
 #include "actors/net/long_reply.hpp"
 #include "actors/net/received_bytes.hpp"
@@ -113,8 +114,8 @@ struct client_notes {
   /// Its protocol is Kafka's, which remembers the partitions of its fetches, and may name more of
   /// them than LWP.
   bool wide_fetches = false;
-  bool inner = false;     ///< this node speaks with itself
-  bool by_second = false; ///< it came by the second listener
+  bool inner = false; ///< this node speaks with itself
+  const client_listener* listener = &inner_listener;
   bool encrypted = false;
   bool zero_copy_send = false;
   bool listed = false;           ///< in the list of active connections

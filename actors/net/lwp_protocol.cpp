@@ -433,6 +433,16 @@ void lwp_protocol::settled(std::span<const ingest_outcome> outcomes) {
 }
 
 void lwp_protocol::send(std::vector<std::byte> frame) {
+  const auto node = host_.view();
+  if (const auto payload = line_.client.listener->readdressed(
+          line_.client.asked, byte_view{frame}.subspan(frame_header_bytes), node.self,
+          node.nodes)) {
+    control_reply reply{};
+    reply.code = wire::command::topic_response;
+    const auto bytes = as_bytes(*payload);
+    reply.payload.assign(bytes.begin(), bytes.end());
+    frame = frame_of(reply, assembler_.kind());
+  }
   line_.body().add(published_ ? published_frame(assembler_.kind(), std::move(frame))
                               : std::move(frame));
   line_.send_body();

@@ -272,7 +272,7 @@ std::optional<errc> network_actor::judge_ingest(connection& from, std::uint32_t 
   last.edition = ~std::uint64_t{0}; // a topic may be made meanwhile: asked again, and told again
   if (judged == permission::not_yet)
     return errc::forward_failed;
-  if ((from.client.who != nullptr || now.anonymous) && not_heard_of(topic))
+  if (authorizer{now, from.client.current_caller()}.is_admitted() && not_heard_of(topic))
     return errc::forward_failed;
   note_refusal(from, "ingest", &cluster::rights::write_topic, names_.find(topic), judged);
   return judged == permission::not_authenticated ? errc::not_authenticated : errc::not_authorized;

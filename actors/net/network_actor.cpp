@@ -107,13 +107,13 @@ network_actor::network_actor(caf::actor_config& config, const network_options& o
     : resident_actor<>(config), options_(options), memory_(memory), metrics_(metrics),
       leaders_(options.node), budget_(*memory.assembly, memory.assembly->count()),
       batches_(memory.frames_messages, memory.opened_bytes, &metrics),
-      fetches_(*this, options.number, wire::batches_head_bytes) {
+      fetches_(*this, options.number, wire::batches_head_bytes),
+      entrances_(options.sockets.size()) {
   topics_.set_lease({});
-  const auto own = options.listeners.size();
   for (std::size_t i = 0; i < entrances_.size(); ++i) {
     entrances_[i].home = this;
-    entrances_[i].second = i >= own;
-    entrances_[i].descriptor = i < own ? options.listeners[i] : options.kafka_listeners[i - own];
+    entrances_[i].descriptor = options.sockets[i].first;
+    entrances_[i].listener = options.sockets[i].second;
   }
 }
 
@@ -289,7 +289,7 @@ void network_actor::listen() {
   if (draining_)
     return;
   for (auto& each : entrances_)
-    if (each.descriptor >= 0 && !std::exchange(each.listening, true))
+    if (!std::exchange(each.listening, true))
       home_lane().io().listen(each.descriptor, each);
 }
 
@@ -318,7 +318,7 @@ void network_actor::accepted(entrance& at, std::int32_t socket_or_error) {
     const int on = 1;
     ::setsockopt(socket_or_error, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   }
-  if (begin(free_connection(), socket_or_error, at.second))
+  if (begin(free_connection(), socket_or_error, *at.listener))
     count_in();
   else
     options_.places->give_back(1);
@@ -343,7 +343,7 @@ connection& network_actor::free_connection() {
   if (free_.empty()) {
     free_.push_back(static_cast<std::uint32_t>(connections_.size()));
     connections_.emplace_back(new connection(*this, options_.number, free_.back()));
-    if (options_.tls != nullptr)
+    if (memory_.plain != nullptr)
       secure_.emplace_back(new secure_stream(*this));
   }
   return *connections_[free_.back()];
@@ -376,22 +376,23 @@ void network_actor::serve_node(const inner_connection& what) {
   ++inner_count_;
 }
 
-bool network_actor::begin(connection& fresh, int socket, bool by_second) {
+bool network_actor::begin(connection& fresh, int socket, const client_listener& listener) {
   bool begun = true;
-  if (options_.tls == nullptr) {
+  if (listener.tls == nullptr) {
     fresh.begin(home_lane().io(), socket);
   } else {
     auto& secure = *secure_[fresh.number()];
-    secure.allows_plaintext = options_.allow_plaintext;
-    begun = fresh.begin(home_lane().io(), socket, secure, options_.tls->current()).has_value();
+    secure.allows_plaintext = listener.allows_plaintext;
+    begun = fresh.begin(home_lane().io(), socket, secure, listener.tls->current()).has_value();
   }
   if (begun) {
     fresh.client.descriptor = socket;
     // The address is read at once: after a reset the socket no longer tells it.
     fresh.client.stranger.address = peer_end(socket).host;
-    fresh.client.by_second = by_second;
+    fresh.client.stranger.by_sasl_listener = listener.login == listener_login::required;
+    fresh.client.listener = &listener;
     fresh.client.zero_copy_send = options_.zero_copy_send;
-    fresh.client.encrypted = options_.tls != nullptr;
+    fresh.client.encrypted = listener.tls != nullptr;
     fresh.client.payload_limit = logins_.payload_limit_of(fresh);
     return true;
   }
@@ -414,7 +415,7 @@ void network_actor::ended(connection& which) {
   count_memory(which);
   if (!which.client.inner)
     options_.places->give_back(1);
-  if (options_.tls != nullptr) {
+  if (memory_.plain != nullptr) {
     auto& secure = *secure_[which.number()];
     std::erase(resuming_, &secure);
     std::erase(thirsty_, &secure);

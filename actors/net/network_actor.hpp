@@ -41,11 +41,8 @@ class client_table;
 struct network_options {
   std::uint16_t number = 0; ///< of this actor; in reply addresses
   node_id node;
-  /// Listening sockets, the actor's from now on; the second, if there is one, is of the address's
-  /// other family (listening_socket).
-  std::array<int, 2> listeners{-1, -1};
-  /// The same of a second address ([kafka] bind); -1: there is none.
-  std::array<int, 2> kafka_listeners{-1, -1};
+  /// Listening sockets, the actor's from now on. Their listeners outlive the actor.
+  std::vector<std::pair<int, const client_listener*>> sockets;
   /// Counts the clients of all network actors; beyond its limit a connection is closed at once.
   runtime::memory_share* places = nullptr;
   runtime::memory_share* requests = nullptr; ///< each of the node's `lanes` has an equal part of it
@@ -54,7 +51,6 @@ struct network_options {
   std::uint64_t idle_timeout_ns = 0;            ///< 0: none
   std::optional<std::uint64_t> kafka_idle_ns{}; ///< See silent_clients.
   bool tcp_nodelay = true;
-  const tls_source* tls = nullptr;       ///< null: connections are not encrypted
   const access_source* access = nullptr; ///< null: nobody is asked who it is
   quota_book* quotas = nullptr;          ///< null: nobody is limited; outlives the actor
   protocol_factory speak = begin_lwp;    ///< what clients may speak
@@ -62,7 +58,6 @@ struct network_options {
   runtime::memory_share* kept_answers = nullptr;
   stall_report* stalls = nullptr;  ///< outlives the actor; null: nothing is reported
   client_table* clients = nullptr; ///< The table outlives the actor. Without it nothing is listed.
-  bool allow_plaintext = false;    ///< A port with TLS also serves clients without it.
   bool zero_copy_send = false;
 };
 
@@ -225,7 +220,7 @@ class network_actor final : public runtime::resident_actor<>,
     network_actor* home = nullptr;
     int descriptor = -1;
     bool listening = false;
-    bool second = false; ///< of [kafka] bind
+    const client_listener* listener = nullptr;
   };
   void listen();
   void accepted(entrance& at, std::int32_t socket_or_error);
@@ -234,7 +229,7 @@ class network_actor final : public runtime::resident_actor<>,
     return std::ranges::any_of(entrances_, &entrance::listening);
   }
   bool resume_secure(bool fed);
-  [[nodiscard]] bool begin(connection& fresh, int socket, bool by_second);
+  [[nodiscard]] bool begin(connection& fresh, int socket, const client_listener& listener);
   [[nodiscard]] connection& free_connection();
   void count_in();
   void press(bool on);
@@ -405,7 +400,7 @@ class network_actor final : public runtime::resident_actor<>,
   std::vector<inner_connection> early_; // a few for each tee
   bool draining_ = false;
   caf::actor draining_for_;
-  std::array<entrance, 4> entrances_; // the second half is [kafka] bind's
+  std::vector<entrance> entrances_;
 };
 
 } // namespace lance::actors

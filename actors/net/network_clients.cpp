@@ -81,7 +81,11 @@ void network_actor::report_node_full(int socket) {
 
 void network_actor::report_unknown_protocol(const connection& of, std::byte first) {
   if (first == std::byte{runtime::tls_handshake_record} && !of.client.encrypted)
-    report_refusal(of, "tls_not_enabled", "the client uses TLS, but the node has no tls.cert");
+    report_refusal(of, "tls_not_enabled",
+                   of.client.listener->login == listener_login::optional
+                       ? "the client uses TLS, but the node has no tls.cert"
+                       : "the client uses TLS, but the listener " + of.client.listener->name +
+                             " does not");
   else
     report_refusal(of, "unknown_protocol", "the client speaks neither Kafka's protocol nor LWP");
 }
@@ -92,7 +96,7 @@ void network_actor::report_denial(connection& of, std::string_view request,
   using wire::acl_resource;
   // knows() is not asked, because it may replace the book to which the caller's authorizer refers.
   if (why == permission::not_authenticated && of.client.failed_logins == 0 &&
-      !logins_.last_book().anonymous) {
+      (!logins_.last_book().anonymous || of.client.current_caller().must_log_in())) {
     const auto& about_subject = of.client.subject_refusal;
     if (about_subject.empty())
       report_refusal(of, "no_login", "the client has sent a request without a valid login");

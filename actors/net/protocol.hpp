@@ -53,6 +53,7 @@ struct node_view {
   std::uint32_t group_logs = 0; ///< that consumer groups are spread over; 0: there are none yet
   tables_status tables = tables_status::current; ///< It holds for all of the above.
   bool awaits_link = false; ///< A flapping link to another node has just ended.
+  std::string_view listener = config::default_listener_name; ///< A session sets that of its client.
 };
 
 /// What the network actor does for the protocols of its connections. Its thread.

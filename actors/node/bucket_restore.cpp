@@ -225,7 +225,7 @@ int run_bucket_restore(const config::config& values, const new_cluster_options& 
                                      values.remote.url,
                                      node_id{static_cast<std::uint16_t>(values.node.id)},
                                      options.yes,
-                                     values.network.advertised};
+                                     config::listeners_of(values).front().advertised};
   out << (options.json ? json_of(report) : text_of(report)) << std::flush;
   if (options.json && !report.advertised.empty()) // The text report has this warning too.
     errors << "lance: new-cluster: warning: this configuration sends all clients to "

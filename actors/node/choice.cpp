@@ -15,7 +15,9 @@ namespace {
 std::uint64_t bytes_of_all_pools(const config::config& values, const runtime::placement& plan) {
   const auto& memory = plan.memory;
   const auto for_tls =
-      values.tls.cert.empty() ? 0 : memory.receive.total() + cipher_buffers * secure_buffer_bytes;
+      std::ranges::none_of(config::listeners_of(values), &config::listener_section::has_tls)
+          ? 0
+          : memory.receive.total() + cipher_buffers * secure_buffer_bytes;
   const auto of_lane = assembly_buffers(values) * runtime::receive_buffer_bytes +
                        send_buffers * send_buffer_bytes + for_tls;
   // Followers have append buffers of their own.

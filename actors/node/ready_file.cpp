@@ -22,6 +22,11 @@ result<> write_ready_file(const config::config& values, const bound_addresses& a
       {"http", at.http},   {"metrics", at.metrics}};
   if (!at.kafka.empty())
     facts["kafka"] = at.kafka;
+  for (const auto& each : at.listeners)
+    facts["listeners"].push_back({{"name", each.name},
+                                  {"protocol", each.protocol},
+                                  {"address", each.address},
+                                  {"advertised", each.advertised}});
   auto written = runtime::replace_user_file(path, as_bytes(facts.dump() + "\n"),
                                             {.mode = 0640, .wait_for_reader = false});
   std::error_code fault;

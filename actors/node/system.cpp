@@ -17,7 +17,6 @@
 #include "actors/auth/quota_book.hpp"
 #include "actors/clients/report_service.hpp"
 #include "actors/console/site.hpp"
-#include "actors/net/listener.hpp"
 #include "actors/node/build_commit.hpp"
 #include "actors/node/choice.hpp"
 #include "actors/node/system_actors.hpp"
@@ -104,14 +103,13 @@ struct server::parts {
   choice chosen;
   storage::options storage;
   node_disk disk;
-  std::unique_ptr<certificate_watch> certificates; ///< null: no encryption
+  node_listeners listeners;
   std::unique_ptr<access_watch> access;
   std::unique_ptr<issuer_watch> issuers; ///< The pointer is null if the node has no issuers.
   quota_book quotas;
   std::unique_ptr<live_settings> settings;
   std::unique_ptr<cluster_parts> cluster;
   std::optional<node_memory> memory;
-  client_sockets listeners;
   std::optional<node_actors> actors;
   std::unique_ptr<http_site> site; ///< The pointer is null if the console is switched off.
   std::unique_ptr<http_server> http;
@@ -125,8 +123,6 @@ struct server::parts {
   result<> wait_for_logs(const config::loaded& from, std::string& explanation);
   void begin_serving(const config::config& values);
 
-  [[nodiscard]] result<std::vector<listening_socket>>
-  listen_for_clients(const std::string& address, const char* key, std::string& explanation) const;
   [[nodiscard]] http_providers http_pages();
   [[nodiscard]] http_extras open_console(const config::config& values);
   void look_at_files(bool forced);
@@ -192,14 +188,8 @@ result<> server::parts::choose_resources(const config::loaded& from, std::string
 
 result<> server::parts::read_security(const config::loaded& from, std::string& explanation) {
   const auto& values = from.values;
-  auto read = certificate_watch::make(values.tls, seconds_now(clock), explanation);
-  if (!read)
-    return tl::unexpected{read.error()};
-  if (!explanation.empty())
-    runtime::log(log_level::error, "certificate_out_of_date",
-                 {{"reason", std::exchange(explanation, {})},
-                  {"effect", "clients reject it; a renewed one is loaded within a second"}});
-  certificates = std::move(*read);
+  if (const auto done = listeners.read(values, seconds_now(clock), explanation); !done)
+    return done;
   auto rules = access_watch::make(*disk.files, values, explanation);
   if (!rules)
     return tl::unexpected{rules.error()};
@@ -233,8 +223,8 @@ result<> server::parts::open_ports(const config::loaded& from, std::string& expl
     issuers = std::move(*watch);
   }
   memory.emplace(values, chosen);
-  actors.emplace(actor_surroundings{addresses, state, metrics, kafka_requests, chosen, storage,
-                                    disk, *memory, *cluster, access->source(), quotas,
+  actors.emplace(actor_surroundings{addresses, listeners, state, metrics, kafka_requests, chosen,
+                                    storage, disk, *memory, *cluster, access->source(), quotas,
                                     [this](std::string why) { ended.set(std::move(why)); },
                                     [this](std::string why) {
                                       directory_lost = true;
@@ -252,29 +242,7 @@ result<> server::parts::open_ports(const config::loaded& from, std::string& expl
   if (site != nullptr)
     addresses.console = "http://" + addresses.http + '/';
   addresses.metrics = http->metrics_address();
-  auto common = listen_for_clients(values.network.bind, "network.bind (--listen)", explanation);
-  if (!common)
-    return tl::unexpected{common.error()};
-  listeners.common = std::move(*common);
-  addresses.lwp = listeners.common.front().address;
-  if (values.kafka.bind.empty())
-    return {};
-  auto second = listen_for_clients(values.kafka.bind, "kafka.bind (--kafka-listen)", explanation);
-  if (!second)
-    return tl::unexpected{second.error()};
-  listeners.kafka = std::move(*second);
-  addresses.kafka = listeners.kafka.front().address;
-  return {};
-}
-
-result<std::vector<listening_socket>>
-server::parts::listen_for_clients(const std::string& address, const char* key,
-                                  std::string& explanation) const {
-  auto sockets = listen_on(address, chosen.plan.network_lanes.size(), explanation, taken_patience,
-                           address_families::all);
-  if (!sockets)
-    explanation = std::string{key} + ": " + explanation;
-  return sockets;
+  return listeners.open(values, chosen.plan.network_lanes.size(), addresses, explanation);
 }
 
 http_extras server::parts::open_console(const config::config& values) {
@@ -284,7 +252,7 @@ http_extras server::parts::open_console(const config::config& values) {
                                [this](auto who) { return actors->dial_as(std::move(who)); },
                                addresses.lwp});
   // A browser keeps up to six connections, but logs and clients need most of the descriptors.
-  return {site.get(), certificates != nullptr ? &certificates->source() : nullptr,
+  return {site.get(), listeners.common_tls(),
           std::clamp<std::size_t>(chosen.machine.open_files / 8, 16, 768)};
 }
 
@@ -326,7 +294,7 @@ result<> server::parts::start_actors(const config::loaded& from, std::string& ex
     if (const auto open = access->lets_somebody_in(tables->rights, explanation); !open)
       return open;
   if (const auto done =
-          memory->reserve(values, chosen, certificates != nullptr, cluster->alone(), explanation);
+          memory->reserve(values, chosen, listeners.has_tls(), cluster->alone(), explanation);
       !done)
     return done;
   for (const auto* pool : memory->pools())
@@ -342,9 +310,7 @@ result<> server::parts::start_actors(const config::loaded& from, std::string& ex
                                 return fail(errc::not_authorized);
                               return settings->text();
                             });
-  return actors->start(values, listeners,
-                       certificates != nullptr ? &certificates->source() : nullptr,
-                       std::move(*tables), explanation);
+  return actors->start(values, std::move(*tables), explanation);
 }
 
 // A node that is not alone has its logs when it has found enough of the others: see serves().
@@ -365,6 +331,13 @@ void server::parts::begin_serving(const config::config& values) {
     disk.directory->settled();
   state.startup_complete = true;
   state.data_plane_ready = true;
+  if (!values.listeners.empty())
+    for (const auto& each : addresses.listeners)
+      runtime::log(log_level::info, "listener_opened",
+                   {{"name", each.name},
+                    {"protocol", each.protocol},
+                    {"address", each.address},
+                    {"advertised", each.advertised}});
   std::string cpus;
   for (const auto& lane : chosen.plan.lanes)
     cpus += (cpus.empty() ? "" : ",") + std::to_string(lane.cpu);
@@ -381,7 +354,7 @@ void server::parts::begin_serving(const config::config& values) {
                 {"cpus", cpus},
                 {"shards", chosen.plan.shards.size()},
                 {"fused", chosen.plan.fused},
-                {"tls", certificates != nullptr},
+                {"tls", listeners.has_tls()},
                 {"auth", values.auth.enabled},
                 {"buffers_mib", chosen.plan.memory.total / MiB},
                 {"wal_mib", chosen.wal_bytes / MiB},
@@ -432,8 +405,7 @@ void server::refresh(bool forced) {
 }
 
 void server::parts::look_at_files(bool forced) {
-  if (certificates != nullptr)
-    certificates->look(seconds_now(clock), forced, *own_metrics);
+  listeners.look(seconds_now(clock), forced, *own_metrics);
   access->look(forced, *own_metrics);
   cluster->refresh(seconds_now(clock), forced, *own_metrics);
   state.ready_without_coordinator = cluster->current();

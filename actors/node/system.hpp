@@ -12,6 +12,13 @@
 
 namespace lance::actors {
 
+struct bound_listener {
+  std::string name;
+  std::string protocol;
+  std::string address;
+  std::string advertised; ///< Empty: each client gets the address that it has connected to.
+};
+
 /// Where a running node can be reached; ports as the kernel gave them.
 struct bound_addresses {
   std::string lwp;
@@ -20,6 +27,7 @@ struct bound_addresses {
   std::string metrics;
   std::string kafka;        ///< the second address for clients; empty: there is none
   std::string console = {}; ///< The URL is empty if the node serves no console.
+  std::vector<bound_listener> listeners = {};
 };
 
 /// What only the files themselves can show to be wrong (certificates, keys). Empty: nothing is.

@@ -48,23 +48,20 @@ tee_options tee_options_of(const config::config& values, const tee_reach& reach,
   return options;
 }
 
-std::array<int, 2> descriptors_of(const listening_socket& socket) {
-  return {socket.descriptor, socket.other_family};
-}
-
 } // namespace
 
-result<> node_actors::start(const config::config& values, const client_sockets& listeners,
-                            const tls_source* tls, journal_contents tables,
+result<> node_actors::start(const config::config& values, journal_contents tables,
                             std::string& explanation) {
   if (const auto done = open_bucket(values, explanation); !done)
     return done;
   if (const auto done = start_lanes(values, explanation); !done)
     return done;
   const auto& plan = with_.chosen.plan;
+  const auto& advertised = with_.listeners.first().advertised;
   if (const auto done = with_.cluster.start(
           {&*system_, plan.network_lanes.front(),
-           static_cast<std::uint16_t>(plan.network_lanes.size()), with_.addresses.lwp,
+           static_cast<std::uint16_t>(plan.network_lanes.size()),
+           advertised.empty() ? with_.addresses.lwp : advertised,
            static_cast<std::uint32_t>(values.network.max_frame_bytes), plan.shards},
           with_.metrics, explanation);
       !done)
@@ -72,7 +69,7 @@ result<> node_actors::start(const config::config& values, const client_sockets& 
   with_.addresses.peer = with_.cluster.address();
   const auto reach = *tee_reach::parse(values.tee.targets, explanation); // judged at the start
   provide_clients(reports_, clients_);
-  spawn_networks(values, listeners, tls);
+  spawn_networks(values);
   spawn_shards(values);
   if (values.console.enabled)
     make_history(values);
@@ -142,12 +139,10 @@ void node_actors::start_bucket() {
                   to_metadata, to_metadata, to_metadata, to_metadata});
 }
 
-void node_actors::spawn_networks(const config::config& values, const client_sockets& listeners,
-                                 const tls_source* tls) {
+void node_actors::spawn_networks(const config::config& values) {
   const auto& plan = with_.chosen.plan;
   const auto speak =
-      kafka::speaks_both({.alone = values.kafka.alone,
-                          .auto_create = values.kafka.auto_create,
+      kafka::speaks_both({.auto_create = values.kafka.auto_create,
                           .num_partitions = static_cast<std::uint32_t>(values.kafka.num_partitions),
                           .retention_s = values.kafka.retention_s,
                           .count_records = values.kafka.count_records,
@@ -164,9 +159,7 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
     network_options options;
     options.number = static_cast<std::uint16_t>(i);
     options.node = with_.disk.directory->identity().id;
-    options.listeners = descriptors_of(listeners.common[i]);
-    if (!listeners.kafka.empty())
-      options.kafka_listeners = descriptors_of(listeners.kafka[i]);
+    options.sockets = with_.listeners.sockets_of(i);
     options.places = &with_.memory.places;
     options.requests = &with_.memory.shares.requests;
     options.lanes = static_cast<std::uint32_t>(plan.network_lanes.size());
@@ -178,8 +171,6 @@ void node_actors::spawn_networks(const config::config& values, const client_sock
       options.kafka_idle_ns = 0;
     options.tcp_nodelay = values.network.tcp_nodelay;
     options.zero_copy_send = values.network.zero_copy_send;
-    options.tls = tls;
-    options.allow_plaintext = values.tls.allow_plaintext;
     options.clients = &clients_;
     options.access = &with_.access;
     options.quotas = &with_.quotas;
@@ -257,7 +248,8 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   options.linger_ns = values.io.linger_us * us_in_ns;
   options.direct = values.io.o_direct;
   options.backend = with_.chosen.backend;
-  options.advertised = values.network.advertised;
+  options.advertised = with_.listeners.first().advertised;
+  options.listeners = with_.listeners.named_addresses();
   options.http = with_.addresses.http;
   options.flush_ns = [&metrics = with_.metrics] {
     return metrics.snapshot(runtime::histogram::io_flush_latency).percentile_ns(0.5);
@@ -295,7 +287,11 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
   };
   options.tees.reach = reach;
   options.tees.token_file = values.tee.token_file;
-  options.tees.clients_are_here = config::on_loopback(values.network.bind) && !values.auth.enabled;
+  options.tees.clients_are_here =
+      !values.auth.enabled &&
+      std::ranges::all_of(config::listeners_of(values), [](const auto& each) {
+        return each.shorthand == "kafka.bind" || config::on_loopback(each.bind);
+      });
   options.observer = history_ != nullptr ? &history_->observer() : nullptr;
   options.member = with_.cluster.member();
   if (!options.member.read_to)
@@ -315,9 +311,11 @@ void node_actors::provide_health(const config::config& values) {
       add_principal_warnings(with_.access, to);
   });
   if (history_ != nullptr) {
-    // With kafka.alone, Kafka's clients may be given either of two addresses.
+    // With kafka.alone or named listeners, Kafka's clients may be given one of several addresses.
     history_judge_.emplace(history_->kept(), history_->tables(), clients_,
-                           values.kafka.alone.empty() ? values.network.advertised : std::string{});
+                           values.kafka.alone.empty() && values.listeners.empty()
+                               ? values.network.advertised
+                               : std::string{});
     symptoms_->add_source([this](const report_call&, std::vector<wire::warning>& to) {
       history_judge_->add_warnings(to);
     });

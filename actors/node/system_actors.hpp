@@ -36,11 +36,11 @@
 #include "actors/metadata/journal.hpp"
 #include "actors/mirror/mirror_metrics.hpp"
 #include "actors/net/inner_line.hpp"
-#include "actors/net/listener.hpp"
 #include "actors/node/choice.hpp"
 #include "actors/node/system.hpp"
 #include "actors/node/system_cluster.hpp"
 #include "actors/node/system_disk.hpp"
+#include "actors/node/system_listeners.hpp"
 #include "actors/node/system_memory.hpp"
 #include "actors/ops/health.hpp"
 #include "actors/ops/stall_watch.hpp"
@@ -51,15 +51,10 @@
 
 namespace lance::actors {
 
-/// Sockets that clients connect to, one for each network actor.
-struct client_sockets {
-  std::vector<listening_socket> common;
-  std::vector<listening_socket> kafka; ///< of kafka.bind; empty: there is none
-};
-
 /// What the actors work with. All of it outlives them.
 struct actor_surroundings {
   bound_addresses& addresses; ///< gets the one for other nodes
+  const node_listeners& listeners;
   health& state;
   runtime::metrics_registry& metrics;
   std::shared_ptr<kafka::request_metrics> kafka_requests;
@@ -79,10 +74,9 @@ class node_actors {
  public:
   explicit node_actors(const actor_surroundings& with) : with_(with) {}
 
-  /// Starts all threads and actors; they begin with the tables, and open their logs. `tls` is null
-  /// without encryption. Errors, with a sentence: those of lanes and of the port for other nodes.
-  result<> start(const config::config& values, const client_sockets& listeners,
-                 const tls_source* tls, journal_contents tables, std::string& explanation);
+  /// Starts all threads and actors; they begin with the tables, and open their logs.
+  /// Errors, with a sentence: those of lanes and of the port for other nodes.
+  result<> start(const config::config& values, journal_contents tables, std::string& explanation);
   /// Takes one message of the start, for which it waits so long. False: none came.
   bool hear(std::chrono::milliseconds limit);
   /// What the metadata actor reported when all logs were open; none before.
@@ -113,8 +107,7 @@ class node_actors {
   result<> start_lanes(const config::config& values, std::string& explanation);
   result<> open_bucket(const config::config& values, std::string& explanation);
   void start_bucket();
-  void spawn_networks(const config::config& values, const client_sockets& listeners,
-                      const tls_source* tls);
+  void spawn_networks(const config::config& values);
   void spawn_shards(const config::config& values);
   void make_history(const config::config& values);
   void spawn_metadata(const config::config& values, const tee_reach& reach,

@@ -188,7 +188,6 @@ replication_options cluster_parts::groups() const {
 result<> cluster_parts::start(const places& where, runtime::metrics_registry& metrics,
                               std::string& explanation) {
   const auto& identity = home_.identity();
-  const auto& advertised = values_.network.advertised;
   self_.id = identity.id;
   self_.uuid = identity_;
   forwarder_ = runtime::lane_scheduler::of(*where.system)
@@ -204,7 +203,7 @@ result<> cluster_parts::start(const places& where, runtime::metrics_registry& me
   options.identity = identity_;
   options.incarnation = identity.incarnation;
   options.cluster_name = name_of(values_);
-  options.client_address = advertised.empty() ? where.client_address : advertised;
+  options.client_address = where.client_address;
   options.rack = values_.cluster.rack;
   options.listen = plan_.bind;
   options.election_ns = values_.cluster.election_ms * ms_in_ns;

@@ -56,7 +56,7 @@ class cluster_parts {
     caf::actor_system* system = nullptr;
     std::size_t lane = 0;       ///< of the forwarder
     std::uint16_t networks = 0; ///< network actors
-    std::string client_address; ///< as bound
+    std::string client_address; ///< as advertised
     std::uint32_t max_frame_bytes = 0;
     std::span<const runtime::shard_plan> shards;
   };

@@ -147,8 +147,8 @@ TEST_CASE("a header promises no more than there may be") {
   CHECK_FALSE(with(peer_kind::hello, peer_greeting_bytes_max + 1, 0, false));
   CHECK_FALSE(with(peer_kind::messages, 0, 0, false));
   CHECK(with(peer_kind::refusal, 10, 0, false));
-  CHECK(with(peer_kind::condition, peer_greeting_bytes_max, 0, true));
-  CHECK_FALSE(with(peer_kind::condition, peer_greeting_bytes_max + 1, 0, true));
+  CHECK(with(peer_kind::condition, peer_condition_bytes_max, 0, true));
+  CHECK_FALSE(with(peer_kind::condition, peer_condition_bytes_max + 1, 0, true));
   CHECK_FALSE(with(peer_kind::condition, 10, 1, true));
   CHECK_FALSE(with(peer_kind::condition, 10, 0, false));
 }

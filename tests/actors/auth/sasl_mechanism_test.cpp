@@ -22,7 +22,8 @@ struct sasl_bench {
     return to.step(as_bytes(message), {book, throttle, passwords, address, now_ns, 0});
   }
   sasl_step plain(const std::string& user, const std::string& password) {
-    return send(*make_sasl_mechanism("PLAIN", true).value(), '\0' + user + '\0' + password);
+    return send(*make_sasl_mechanism("PLAIN", sasl_mechanism_names(true)).value(),
+                '\0' + user + '\0' + password);
   }
   access_book book;
   login_throttle throttle;
@@ -34,7 +35,7 @@ struct sasl_bench {
 } // namespace
 
 TEST_CASE("PLAIN: takes a chosen password over TLS, until it is changed") {
-  CHECK_FALSE(make_sasl_mechanism("PLAIN", false));
+  CHECK_FALSE(make_sasl_mechanism("PLAIN", sasl_mechanism_names(false)));
   sasl_bench bench;
   CHECK(bench.plain("Doe, Ann", "right").login.user == "Doe, Ann");
   CHECK(bench.plain("Doe, Ann", "right").outcome == sasl_outcome::accepted); // No turn is needed.
@@ -82,7 +83,8 @@ TEST_CASE("SCRAM: the server chooses the user's hash for LWP, and both sides pro
 TEST_CASE("SCRAM: a client with the wrong mechanism learns the right one") {
   sasl_bench bench;
   const auto step =
-      bench.send(*make_sasl_mechanism("SCRAM-SHA-256", false).value(), "n,,n=Doe=2C Ann,r=a");
+      bench.send(*make_sasl_mechanism("SCRAM-SHA-256", sasl_mechanism_names(false)).value(),
+                 "n,,n=Doe=2C Ann,r=a");
   CHECK(step.outcome == sasl_outcome::refused);
   CHECK_THAT(step.text, Catch::EndsWith("use SCRAM-SHA-512"));
 }
