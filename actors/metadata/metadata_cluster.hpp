@@ -39,7 +39,10 @@ class metadata_actor::cluster_part {
   void seen(const peer_seen& what);
   void linked(const peer_link& what);
   void wrote(const peer_wrote& what) { nodes_.connections().wrote(what); }
-  void heard(const peer_condition& what) { nodes_.heard(what); }
+  void heard(const peer_condition& what) {
+    nodes_.heard(what);
+    state_.tell_nodes(); // The condition has the addresses of the node's listeners.
+  }
   void heard(const peer_leaders& what);
   void heard(const peer_relay& what) { state_.heard(what); }
   void led(const log_led& what);

@@ -171,6 +171,7 @@ lance_system_test("users, and where lnc looks for them" SCRIPT security/users_te
 lance_system_test("switching TLS on, and nodes that return" SCRIPT security/tls_switch_test.py)
 lance_system_test("who may do what" SCRIPT security/auth_test.py)
 lance_system_test("tls" SCRIPT security/tls_test.py)
+lance_system_test("named listeners" SCRIPT security/listeners_test.py)
 lance_system_test("key stores" SCRIPT security/key_stores_test.py)
 lance_system_test("Kafka's clients with authentication" SCRIPT security/kafka_access_test.py)
 lance_system_test("tokens of issuers" SCRIPT security/oauth_test.py)

@@ -33,7 +33,8 @@ TEST_CASE("nodes that take it are told how this one is, when they connect and wh
   CHECK(sent.empty());
   nodes.linked(young);
   nodes.say({.version = "0.3.0"});
-  nodes.say({.version = "0.3.0", .disk_full = true});
+  // An older node gets no listeners, because it would cut the connection at a long condition.
+  nodes.say({.version = "0.3.0", .disk_full = true, .listeners = {{"OUTSIDE", "host:9094"}}});
   CHECK(sent ==
         std::vector<std::string>{R"({"version":"0.3.0"})", R"({"disk":"full","version":"0.3.0"})"});
 

@@ -23,7 +23,7 @@ from tests.system.lwp import producer_test
 from tests.system.security import auth_test, principals_test
 from tests.system.upgrade import (acknowledgements_in_upgrade, apply_in_upgrade, backlog_in_upgrade,
                                   bounds_in_upgrade, console_in_upgrade, factor_in_upgrade,
-                                  gaps_in_upgrade,
+                                  gaps_in_upgrade, listeners_in_upgrade,
                                   groups_in_upgrade, issuers_in_upgrade, keep_for_in_upgrade,
                                   level_4_features, long_ids_in_upgrade, mirrors_in_upgrade,
                                   offsets_in_upgrade, racks_in_upgrade, recovery_in_upgrade,
@@ -45,7 +45,7 @@ FEATURES = (level_4_features.Level4Features, transactions_in_upgrade.Transaction
             groups_in_upgrade.MixedGroupsAndSettings,
             keep_for_in_upgrade.KeepFor, issuers_in_upgrade.Issuers,
             retention_rule_in_upgrade.RetentionRule,
-            factor_in_upgrade.PartitionFactor,
+            factor_in_upgrade.PartitionFactor, listeners_in_upgrade.NamedListener,
             gaps_in_upgrade.Gaps, racks_in_upgrade.RackReads, mirrors_in_upgrade.Mirrors,
             streams_in_upgrade.ConcatenatedStreams, acknowledgements_in_upgrade.Acknowledgements,
             recovery_in_upgrade.Recovery, remote_in_upgrade.Remote, mirrors_in_upgrade.MirrorAtWork,

@@ -1,0 +1,139 @@
+"""Named listeners: each gives its own addresses, and accepts no less than its protocol."""
+
+import json
+import subprocess
+from pathlib import Path
+
+from tests.system.lib import certificates, clusters, harness, lwp
+from tests.system.lib.waiting import wait_for
+
+HELLO = 0x30
+PLAIN = ("sasl.mechanism=PLAIN", "sasl.username=ann", "sasl.password=sesame")
+
+
+def address_of(node, name):
+    return next(each["address"] for each in node.ready["listeners"] if each["name"] == name)
+
+
+def connect(address):
+    host, port = address.split(":")
+    return lwp.Client((host, int(port)))
+
+
+def brokers_at(address, *settings, seconds=20):
+    """Returns the addresses in a Metadata response, or None if the client gets none."""
+    done = subprocess.run(["kcat", "-LJ", "-m", str(seconds), "-b", address,
+                           *(f"-X{each}" for each in settings)], capture_output=True, check=False)
+    return None if done.returncode else {each["name"] for each in json.loads(done.stdout)["brokers"]}
+
+
+class Addresses(harness.Test):
+    def test_clients_of_both_protocols_stay_on_their_listener(self):
+        def listeners(number):
+            names = ("OUTSIDE", "ONLY_HERE") if number == 1 else ("OUTSIDE",)
+            return {"env": {f"LANCE_LISTENER_{name}_BIND": "127.0.0.1:0" for name in names}}
+
+        with clusters.Cluster(each=listeners) as cluster:
+            self.assertEqual(cluster[1].lnc("topic", "create", "t", "--partitions=6").code, 0)
+            cluster.restart([3])  # Its listener gets another port.
+            for name in ("CLIENTS", "OUTSIDE"):
+                expected = {node.number: address_of(node, name) for node in cluster}
+                for address in expected.values():
+                    self.check_addresses(address, expected)
+
+            # The one node with this listener forwards to the leaders.
+            only = address_of(cluster[1], "ONLY_HERE")
+            self.assertEqual(brokers_at(only), {only})
+            for partition in range(6):
+                subprocess.run(["kcat", "-P", "-b", only, "-t", "t", "-p", str(partition)],
+                               input=b"line\n", check=True, timeout=60)
+            self.assertEqual(harness.lnc("consume", "--topic", "t", server=only).lines(), ["line"] * 6)
+
+    def check_addresses(self, address, expected):
+        def ask(*words):
+            return harness.lnc("--json", *words, server=address).json_lines()[0]
+
+        wait_for(lambda: brokers_at(address), lambda seen: seen == set(expected.values()))
+        self.assertEqual({each["id"]: each["client"] for each in ask("cluster", "status")["nodes"]},
+                         expected)
+        partitions = wait_for(lambda: ask("topic", "describe", "t")["partitions"],
+                              lambda rows: all("leader" in each for each in rows))
+        for each in partitions:
+            self.assertEqual(each["leader_address"], expected[each["leader"]])
+        hello = json.dumps({"client": "test", "features": [],
+                            "logs": [each["log"] for each in partitions]}).encode()
+        with connect(address) as client:
+            for each in wait_for(lambda: client.command(HELLO, hello).json().get("leaders")):
+                self.assertEqual(each["address"], expected[each["node"]])
+
+    def test_a_node_on_all_addresses_advertises_its_host_among_the_peers(self):
+        hosts = ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
+        ports = clusters.free_ports(3)
+        with clusters.Cluster(hosts=hosts, each=lambda number: {
+                "env": {"LANCE_LISTENER_ALL_BIND": f"0.0.0.0:{ports[number - 1]}"}}) as _:
+            expected = {f"{host}:{port}" for host, port in zip(hosts, ports, strict=True)}
+            wait_for(lambda: brokers_at(f"127.0.0.1:{ports[0]}"), lambda seen: seen == expected)
+
+
+class Protocols(harness.Test):
+    """Clients without a login may do everything here, so only the listeners stop them."""
+
+    @classmethod
+    def setUpClass(cls):
+        root = Path(harness.temp_dir())
+        made = certificates.Certificates(str(root))
+        authority = made.authority("ca")
+        for name in ("server", "client"):
+            made.make(name, authority)
+        (root / "jaas").write_text("KafkaServer { org.apache.kafka.common.security.plain."
+                                   'PlainLoginModule required user_ann="sesame"; };')
+        sasl = f'mechanisms = ["PLAIN"]\njaas_file = "{root}/jaas"\n'
+        tls = f'cert = "{root}/server.crt"\nkey = "{root}/server.key"\nca = "{root}/ca.crt"\n'
+        tables = {"PLAINTEXT": "", "SASL_PLAINTEXT": sasl, "SASL_SSL": sasl + tls,
+                  "SSL": tls + 'client_auth = "required"\n'}
+        cls.node = harness.Broker(
+            '[auth]\nenabled = true\nauthorizer = "none"\n' + "".join(
+                f'[listener.{name}]\nbind = "127.0.0.1:0"\n{keys}' for name, keys in tables.items()),
+            addresses=False, args=["--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]).start()
+        cls.addClassCleanup(cls.node.kill)
+        cls.trust = f"ssl.ca.location={root}/ca.crt"
+        own = (cls.trust, f"ssl.certificate.location={root}/client.crt",
+               f"ssl.key.location={root}/client.key")
+        cls.clients = {"PLAINTEXT": (), "SASL_PLAINTEXT": PLAIN, "SSL": own, "SASL_SSL": own + PLAIN}
+
+    def test_a_listener_serves_only_clients_of_its_protocol(self):
+        self.assertEqual({each["name"] for each in self.node.ready["listeners"]}, set(self.clients))
+        for listener in self.clients:
+            address = address_of(self.node, listener)
+            for protocol, settings in self.clients.items():
+                with self.subTest(listener=listener, client=protocol):
+                    fits = protocol == listener
+                    self.assertEqual(brokers_at(address, f"security.protocol={protocol}", *settings,
+                                                seconds=20 if fits else 1),
+                                     {address} if fits else None)
+
+    def test_wrong_credentials_are_refused(self):
+        for name, settings in (("SASL_PLAINTEXT", (*PLAIN, "sasl.password=other")),
+                               ("SASL_PLAINTEXT", (*PLAIN, "sasl.mechanism=SCRAM-SHA-256")),
+                               ("SSL", (self.trust,))):
+            self.assertIsNone(brokers_at(address_of(self.node, name), f"security.protocol={name}",
+                                         *settings, seconds=2), settings)
+        self.assert_logged("offers only PLAIN", self.node)
+        self.assertNotIn("sesame", self.node.log())
+
+    def test_lwp_needs_a_login_on_a_listener_with_sasl(self):
+        opened, guarded = (address_of(self.node, name) for name in ("PLAINTEXT", "SASL_PLAINTEXT"))
+        with connect(opened) as client:
+            client.ingest(b"record")
+        with connect(guarded) as client:
+            for request in (client.list, client.cluster_status, lambda: client.ingest(b"record"),
+                            lambda: client.fetch(0, 0), lambda: client.create("t")):
+                with self.assertRaisesRegex(lwp.Refused, "Authentication required"):
+                    request()
+        words, password = ("--user", "ann", "topic", "list"), {"LANCE_PASSWORD": "sesame"}
+        self.assertEqual(harness.lnc(*words, server=guarded, env=password).code, 0)
+        self.assertIn("has no SASL", harness.lnc(*words, server=opened, env=password).errors)
+
+
+if __name__ == "__main__":
+    harness.main()
