@@ -1,6 +1,6 @@
 // A listener is a port for clients of both protocols, with its own advertised address and security.
-// The tables [listener.NAME] define listeners. Without such a table, network.bind and kafka.bind are
-// shorthand for one each.
+// The tables [listener.NAME] define listeners. Without such a table, network.bind and kafka.bind
+// are shorthand for one each.
 #pragma once
 
 #include <cstddef>
@@ -57,8 +57,8 @@ struct listener_section {
   std::string key{};
   std::string ca{}; ///< Empty: tls.ca.
   store_secrets secrets{};
-  /// "network.bind" or "kafka.bind" for the listener of that key, else empty. The sections [tls] and
-  /// [auth] decide what such a listener asks of its clients.
+  /// "network.bind" or "kafka.bind" for the listener of that key, else empty. The sections [tls]
+  /// and [auth] decide what such a listener asks of its clients.
   std::string_view shorthand{};
 
   [[nodiscard]] bool has_tls() const noexcept {
@@ -74,10 +74,10 @@ struct listener_section {
 /// Returns Kafka's name, such as "SASL_SSL".
 [[nodiscard]] std::string_view name_of(security_protocol protocol) noexcept;
 
-/// Returns the listeners that the node opens: that of network.bind unless it is empty, the tables in
-/// their order, and that of kafka.bind, which has the name of the first one. A valid configuration
-/// has at least one. In a listener with TLS, the stores and `certificates` are completed from [tls],
-/// and `ca` is empty if it asks for no certificate.
+/// Returns the listeners that the node opens: that of network.bind unless it is empty, the tables
+/// in their order, and that of kafka.bind, which has the name of the first one. A valid
+/// configuration has at least one. In a listener with TLS, the stores and `certificates` are
+/// completed from [tls], and `ca` is empty if it asks for no certificate.
 [[nodiscard]] std::vector<listener_section> listeners_of(const config& values);
 
 } // namespace lance::config

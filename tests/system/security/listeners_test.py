@@ -54,14 +54,15 @@ class Addresses(harness.Test):
             return harness.lnc("--json", *words, server=address).json_lines()[0]
 
         wait_for(lambda: brokers_at(address), lambda seen: seen == set(expected.values()))
-        self.assertEqual({each["id"]: each["client"] for each in ask("cluster", "status")["nodes"]},
+        nodes = ask("cluster", "status")["cluster"]["nodes"]
+        self.assertEqual({each["id"]: each["client"] for each in nodes},
                          expected)
         partitions = wait_for(lambda: ask("topic", "describe", "t")["partitions"],
                               lambda rows: all("leader" in each for each in rows))
         for each in partitions:
             self.assertEqual(each["leader_address"], expected[each["leader"]])
         hello = json.dumps({"client": "test", "features": [],
-                            "logs": [each["log"] for each in partitions]}).encode()
+                            "logs": [each["log_id"] for each in partitions]}).encode()
         with connect(address) as client:
             for each in wait_for(lambda: client.command(HELLO, hello).json().get("leaders")):
                 self.assertEqual(each["address"], expected[each["node"]])
@@ -70,7 +71,7 @@ class Addresses(harness.Test):
         hosts = ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
         ports = clusters.free_ports(3)
         with clusters.Cluster(hosts=hosts, each=lambda number: {
-                "env": {"LANCE_LISTENER_ALL_BIND": f"0.0.0.0:{ports[number - 1]}"}}) as _:
+                "env": {"LANCE_LISTENER_ALL_BIND": f"0.0.0.0:{ports[number - 1]}"}}):
             expected = {f"{host}:{port}" for host, port in zip(hosts, ports, strict=True)}
             wait_for(lambda: brokers_at(f"127.0.0.1:{ports[0]}"), lambda seen: seen == expected)
 
