@@ -1,5 +1,5 @@
 """`./dev package --test`: the packages as users meet them. Each story begins in a clean Debian, made by
-debootstrap: install, the first commands of README.md, upgrade, remove and purge; a program against the
+debootstrap: install, the first commands of the tutorial, upgrade, remove and purge; a program against the
 client library; the tarball; the wheel.
 
     packages_test.py build/packages [TestClass[.test_name] ...]
@@ -47,8 +47,8 @@ def needed(program):
 
 
 def first_block():
-    """The commands of README.md that a new user runs first, and the lines that they print."""
-    _, commands, expected = manual_test.readme_examples()[0]
+    """The commands of the tutorial that a new user runs first, and the lines that they print."""
+    _, commands, expected = manual_test.tutorial_examples()[0]
     return commands, expected.splitlines()
 
 

@@ -27,7 +27,9 @@ from tests.system.lib.waiting import wait_for
 SECONDS = 120
 MISTAKES = re.compile(r"command not found|No such file or directory|syntax error|No such process")
 COMMANDS = re.compile(r"^ *(lnc|lance|systemctl|apt|kubectl|openssl|curl|cmake|\./dev) ", re.MULTILINE)
-PAGES = ("README.md", "docs/tools.md", "docs/operation.md", "docs/security.md", "docs/configuration.md",
+TUTORIAL = "docs/tutorial.md"
+PAGES = ("README.md", TUTORIAL,
+         "docs/tools.md", "docs/operation.md", "docs/security.md", "docs/configuration.md",
          "docs/monitoring.md", "docs/client.md", "docs/kafka.md", "docs/upgrades.md",
          "docs/gaps.md", "docs/schemas.md", "docs/remote.md", "docs/restore.md",
          "docs/recovery.md", "docs/backups.md",
@@ -43,7 +45,9 @@ PACKAGES = "installs packages"
 SYSTEMD = "needs systemd: packages_test.py"
 ELSEWHERE = (
     ("README.md", "./dev", BUILDS),
-    ("README.md", "apt install", PACKAGES),
+    ("README.md", "docker build", "needs Docker; ./dev image runs its steps"),
+    ("README.md", "docker compose", "needs Docker: ./dev containers"),
+    (TUTORIAL, "./dev build", BUILDS),
     ("docs/operation.md", "apt install", PACKAGES),
     ("docs/operation.md", "tar -C /usr/local", "needs a release, and installs it"),
     ("docs/operation.md", "gpg --verify", "needs a signed release"),
@@ -107,15 +111,15 @@ def page(name):
         return blocks(file.read())
 
 
-def readme_examples():
+def tutorial_examples():
     """[(place, commands, what they print)] of the blocks that can run here."""
     found = []
-    for line, kind, text in page("README.md"):
+    for line, kind, text in page(TUTORIAL):
         if kind == "sh":
-            found.append((f"README.md:{line}", text, ""))
+            found.append((f"{TUTORIAL}:{line}", text, ""))
         elif kind == "text":
             found[-1] = (*found[-1][:2], text)
-    return [each for each in found if noted(ELSEWHERE, "README.md", each[1]) is None]
+    return [each for each in found if noted(ELSEWHERE, TUTORIAL, each[1]) is None]
 
 
 class Shell:
@@ -202,7 +206,7 @@ class Test(harness.Test):
             remaining.pop(0)
 
 
-class Readme(Test):
+class Tutorial(Test):
     """Its blocks are pasted as a whole, in a directory that looks like a fresh clone after `./dev build`.
     The programs are in PATH only where a block puts them there."""
 
@@ -227,14 +231,14 @@ class Readme(Test):
 
     def test_blocks_work_in_one_shell(self):
         shell = self.shell(self.clone())
-        for example in readme_examples():
+        for example in tutorial_examples():
             self.paste(shell, example)
 
     def test_blocks_work_in_a_shell_each_and_again_after_all_was_killed(self):
         directory = self.clone()
         for _ in range(2):
             shells = []
-            for example in readme_examples():
+            for example in tutorial_examples():
                 shells.append(self.shell(directory))
                 self.paste(shells[-1], example)
             for shell in shells:
@@ -246,13 +250,13 @@ class Readme(Test):
         options = ("interactivecomments", "nozle", "nopromptsp", "nopromptcr")
         words = ["zsh", "-f", "-i", *(word for each in options for word in ("-o", each))]
         shell = self.shell(self.clone(), words)
-        for example in readme_examples():
+        for example in tutorial_examples():
             self.paste(shell, example)
 
     def test_blocks_end_where_the_programs_are_missing(self):
         shell = self.shell(self.clone(built=False))
         shell.paste("EXECIGNORE='*/lance:*/lnc'")  # They may be installed on this machine.
-        for place, text, _ in readme_examples():
+        for place, text, _ in tutorial_examples():
             ended = shell.paste(text, seconds=30)
             self.assertIsNotNone(ended, f"{place} waits for ever without the programs")
             self.assertIn("command not found", ended[0])
@@ -387,6 +391,12 @@ class Tables(harness.Test):
         for name, words, _ in ELSEWHERE + ENDS_WITH:
             self.assertTrue(any(command.startswith(words) for command in found[name]),
                             f"{name} has no command that begins with '{words}': delete its entry")
+
+    def test_the_readme_has_no_command_that_lacks_an_entry(self):
+        for line, kind, text in page("README.md"):
+            for _, command in commands(text) if kind == "sh" else ():
+                self.assertIsNotNone(noted(ELSEWHERE, "README.md", command),
+                                     f"README.md:{line}: no test runs this block: move it to {TUTORIAL}")
 
     def test_blocks_of_commands_say_so(self):
         for name in PAGES:
