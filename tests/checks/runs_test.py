@@ -4,6 +4,7 @@ import contextlib
 import io
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -236,9 +237,70 @@ class ReleaseCheck(Tree):
     def test_a_part_runs_alone_and_a_skipped_one_has_not_passed(self):
         self.assertEqual(self.check("clients")[0], 0)
         logs = self.root / "build" / "release-check"
-        self.assertEqual([each.name for each in logs.iterdir()], ["clients.log"])
+        self.assertEqual({each.name for each in logs.iterdir()}, {"clients.log", "clients.json"})
         self.assertIn("ran kafka --nodes 3", (logs / "clients.log").read_text(encoding="utf-8"))
         self.assertEqual(self.check("image")[0], 1)
+
+
+class ResumedReleaseCheck(Tree):
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch.object(release_check, "PARTS", {"a": ["a"], "b": ["b"]}))
+        self.file("dev", '#!/bin/sh\ncd "${0%/*}"\n[ ! -e "build/$1" ] || . "build/$1"\n')
+        self.file(".gitignore", "/build/\n")
+        self.file("tests/checks/checked_commit.txt", "old")
+        self.git("init", "-q")
+        self.first = self.commit()
+
+    def git(self, *words):
+        return subprocess.check_output(
+            ["git", "-c", "user.name=test", "-c", "user.email=test@example.org",
+             "-c", "commit.gpgsign=false", *words], cwd=self.root, text=True)
+
+    def commit(self):
+        self.git("add", ".")
+        self.git("commit", "-q", "--allow-empty", "-m", "change")
+        return self.git("rev-parse", "HEAD")[:8]
+
+    def check(self, *words):
+        """Returns the exit code and the parts that ran."""
+        with contextlib.redirect_stdout(io.StringIO()) as printed:
+            code = release_check.main(self.root, list(words))
+        self.table = printed.getvalue()
+        return code, re.findall(r"running (\w+)", self.table)
+
+    def test_a_passed_part_runs_again_only_if_it_is_named(self):
+        self.file("build/b", "exit 1")
+        self.assertEqual(self.check(), (1, ["a", "b"]))
+        self.file("build/b", "exit 77")
+        self.assertEqual(self.check(), (1, ["b"]))
+        self.file("build/b", "echo new >tests/checks/checked_commit.txt")
+        self.assertEqual(self.check(), (0, ["b"]))
+        self.assertEqual(self.check("--status"), (0, []))
+        self.assertEqual(self.check("a"), (0, ["a"]))
+
+    def test_each_result_keeps_its_commit(self):
+        self.check()
+        second = self.commit()
+        self.check("b")
+        self.assertEqual(self.check("--status"), (1, []))
+        self.assertRegex(self.table, rf"a +passed +{self.first} .*\nb +passed +{second} ")
+        self.assertEqual(self.check(), (0, ["a"]))
+
+    def test_uncommitted_changes_prevent_the_reuse_of_results(self):
+        self.file("build/b", "touch new.cpp")
+        self.check()
+        self.assertRegex(self.table, rf"b +passed +{self.first}-dirty")
+        (self.root / "new.cpp").unlink()
+        self.assertEqual(self.check(), (0, ["b"]))
+        self.assertEqual(self.check(), (0, ["a", "b"]))
+
+    def test_a_part_runs_again_after_an_interruption_or_a_torn_record(self):
+        self.check()
+        with mock.patch.object(release_check, "run_part", side_effect=KeyboardInterrupt):
+            self.assertRaises(KeyboardInterrupt, self.check, "a")
+        self.file("build/release-check/b.json", '{"result": "pas')
+        self.assertEqual(self.check(), (0, ["a", "b"]))
 
 
 if __name__ == "__main__":
