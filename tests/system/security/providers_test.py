@@ -46,15 +46,27 @@ class Providers(oauth_test.WithIssuer):
         self.issuer.add_key("first")
         self.logged_in(self.issuer.token("shop"))
 
+    def check(self, **keys):
+        config = pathlib.Path(self.root, "lance.toml")
+        config.write_text('[auth]\nenabled = true\nauthorizer = "kafka"\n' +
+                          self.issuer.config(**keys))
+        return harness.run(harness.program("lance"), "--check", "--config", str(config))
+
+    def test_check_rejects_wrong_keys_about_groups(self):
+        for keys, cause in (({"missing_groups": "allow"}, 'must be "deny"'),
+                            ({"groups_claim": "", "groups_separator": ","}, "have no effect"),
+                            ({"users_without_groups": "User:shop"}, "without User:")):
+            done = self.check(**keys)
+            self.assertEqual((done.code, cause in done.errors), (2, True), done)
+
     def test_check_reads_the_files_of_an_issuer(self):
-        config, keys = pathlib.Path(self.root, "lance.toml"), pathlib.Path(self.root, "keys")
+        keys = pathlib.Path(self.root, "keys")
         keys.write_text(json.dumps(self.issuer.jwks(), indent=1))
         pem, absent = self.made.path("ca.crt"), self.root + "/absent"
         for key, path, code in (("ca", pem, 0), ("ca", absent, 2), ("ca", keys, 2),
                                 ("jwks_file", keys, 0), ("jwks_file", pem, 2),
                                 ("jwks_token_file", absent, 2)):
-            config.write_text(self.issuer.config(**{key: str(path)}))
-            done = harness.run(harness.program("lance"), "--check", "--config", str(config))
+            done = self.check(**{key: str(path)})
             self.assertEqual((done.code, f"auth.issuer.{key} {path}" in done.errors),
                              (code, code != 0), done)
 
