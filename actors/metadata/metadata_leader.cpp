@@ -59,7 +59,16 @@ void metadata_actor::leader_part::work() {
         work(); // once the others are in the tables, too
     });
   // A pending change of a topic may outdate the plan. The next repair then plans again.
-  if (const auto raise = duties_.take_raise(); raise && !actor_.turns_.taken())
+  const auto raise = duties_.take_raise();
+  if (!raise || actor_.turns_.taken())
+    return;
+  // A request that has lowered the topic's factor awaits the logs before it resets their factors.
+  // Until then, those would raise the topic again.
+  const auto* topic = actor_.contents_.topics.find(std::get<cluster::policy_changed>(*raise).id);
+  const auto is_awaited = [this](const partition_log& each) {
+    return actor_.awaited_.contains(each.log.value);
+  };
+  if (topic != nullptr && std::ranges::none_of(actor_.logs_of(*topic), is_awaited))
     actor_.turns_.write(actor_.journal_, cluster::encode(*raise),
                         [this](const journal_writer::outcome&) { check_soon(); });
 }
