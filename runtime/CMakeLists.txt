@@ -1,6 +1,6 @@
 # What the client needs of runtime: it links nothing but libc and OpenSSL.
-set(base check.cpp clock.cpp descriptor.cpp file_stamp.cpp ip_address.cpp log.cpp nearest.cpp
-  pem_text.cpp program_place.cpp result.cpp saved_text.cpp secret.cpp shell_word.cpp
+set(base check.cpp clock.cpp descriptor.cpp file_stamp.cpp ip_address.cpp key_store.cpp log.cpp
+  nearest.cpp pem_text.cpp program_place.cpp result.cpp saved_text.cpp secret.cpp shell_word.cpp
   standard_descriptors.cpp tls.cpp toml_depth.cpp units.cpp user_file.cpp)
 add_library(lance_base STATIC ${base})
 add_library(lance::base ALIAS lance_base)
