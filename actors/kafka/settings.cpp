@@ -28,10 +28,22 @@ constexpr std::size_t described_bytes_max = 16 * MiB;
 /// Beside its name and value, a setting takes at most so many bytes in a response.
 constexpr std::size_t described_setting_bytes = 11;
 
+// A removed setting returns to its value in kafka.topic_settings. Without a name, all settings do.
+topic_outcome<> restore_defaults(std::string_view defaults, std::optional<std::string_view> removed,
+                                 settings_change& change) {
+  for (const auto& [name, value] : split_topic_defaults(defaults))
+    if (removed.value_or(name) == name)
+      if (auto taken = change.apply(config_operation::set, name, value); !taken)
+        return taken;
+  return {};
+}
+
 // AlterConfigs gives every setting that it does not name its default.
 topic_outcome<> collect(const alter_configs_request::alter_configs_resource& resource,
-                        settings_change& change) {
+                        std::string_view defaults, settings_change& change) {
   change.remove_all();
+  if (auto taken = restore_defaults(defaults, std::nullopt, change); !taken)
+    return taken;
   for (const auto& each : resource.configs)
     if (each.value)
       if (auto taken = change.apply(config_operation::set, each.name, each.value); !taken)
@@ -40,7 +52,7 @@ topic_outcome<> collect(const alter_configs_request::alter_configs_resource& res
 }
 
 topic_outcome<> collect(const incremental_alter_configs_request::alter_configs_resource& resource,
-                        settings_change& change) {
+                        std::string_view defaults, settings_change& change) {
   std::set<std::string_view> named;
   for (const auto& each : resource.configs) {
     if (wire::find_setting(each.name) != nullptr && !named.insert(each.name).second)
@@ -49,6 +61,9 @@ topic_outcome<> collect(const incremental_alter_configs_request::alter_configs_r
     const auto operation = static_cast<config_operation>(each.config_operation);
     if (auto taken = change.apply(operation, each.name, each.value); !taken)
       return taken;
+    if (operation == config_operation::remove)
+      if (auto taken = restore_defaults(defaults, each.name, change); !taken)
+        return taken;
   }
   return {};
 }
@@ -61,7 +76,9 @@ task<topic_outcome<wire::topic_info>> alter_topic(request_context& node, const R
     co_return known;
   settings_change change{known->policy.settings, node.chosen().retention_s,
                          runtime::level_of(node.chosen().formats)};
-  auto members = collect(resource, change).and_then([&] { return change.finish(); });
+  auto members = collect(resource, node.chosen().topic_settings, change).and_then([&] {
+    return change.finish();
+  });
   if (!members)
     co_return tl::unexpected{members.error()};
   // A request without settings changes nothing, and needs the permission all the same.

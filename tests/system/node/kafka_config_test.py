@@ -86,6 +86,20 @@ class KafkaConfiguration(harness.Test):
         node.process.send_signal(signal.SIGHUP)
         wait_for(lambda: "kafka.topic_settings" in node.log(), seconds=SECONDS)
 
+    def test_a_removed_setting_returns_to_the_default_of_the_broker(self):
+        from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+
+        node = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0", LOG_CLEANUP_POLICY="compact").start()
+        self.assertIsNone(send(client(node)))
+        admin = AdminClient(client(node))
+        removal = ConfigEntry("cleanup.policy", None, incremental_operation=AlterConfigOpType.DELETE)
+        for alter, change in ((admin.alter_configs, {"set_config": {"max.message.bytes": "9000"}}),
+                              (admin.incremental_alter_configs, {"incremental_configs": [removal]})):
+            (altered,) = alter([ConfigResource("topic", "orders", **change)]).values()
+            altered.result()
+            (described,) = admin.describe_configs([ConfigResource("topic", "orders")]).values()
+            self.assertEqual(described.result()["cleanup.policy"].value, "compact")
+
     def test_the_authorizer_admits_only_super_users_without_acls(self):
         node = self.node(
             LISTENERS="SASL_PLAINTEXT://127.0.0.1:0", SUPER_USERS="User:admin", **self.sasl,
