@@ -26,7 +26,7 @@ std::string flaw_of_topic_defaults(std::string_view text) {
   const wire::topic_settings none;
   settings_change change{none, 0, runtime::newest_formats};
   for (const auto& [name, value] : split_topic_defaults(text)) {
-    if (value.empty())
+    if (value.empty() && name != "cleanup.policy") // An empty policy deletes nothing.
       return "write NAME=VALUE, with semicolons between the settings";
     if (const auto taken = change.apply(config_operation::set, name, value); !taken)
       return taken.error().message;

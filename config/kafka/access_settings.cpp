@@ -24,8 +24,8 @@ void take_mechanisms(translation& to, const loaded& own, listener_section& liste
       settings.reject(name, "has OAUTHBEARER: describe the identity provider as [[auth.issuer]] "
                             "in a lance.toml, and add --config");
     else if (is_one_of(each, {"SCRAM-SHA-256", "SCRAM-SHA-512"}))
-      settings.note(name, "has SCRAM, which admits only users that lnc user or Kafka's admin API "
-                          "has created: the users of this configuration log in with PLAIN");
+      settings.note(name, "has SCRAM, which admits users that lnc user or Kafka's admin API has "
+                          "created and, unlike in Kafka, the listener's users of PLAIN");
     else if (!is_one_of(each, {"PLAIN", "OAUTHBEARER"}))
       settings.reject(name, supported);
 }

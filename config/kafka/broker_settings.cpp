@@ -26,6 +26,27 @@ bool is_printable_setting(std::string_view name) {
                     "transaction", "unclean",     "zookeeper"});
 }
 
+// Returns the number of the first line whose backslash appends another setting to it, or 0.
+std::size_t line_with_stray_backslash(std::string_view text) {
+  bool continues = false;
+  bool in_jaas = false; // The options of a login module can look like settings.
+  for (std::size_t previous = 0; !text.empty(); ++previous) {
+    const auto written = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(written.size() + 1, text.size()));
+    const auto line = runtime::trimmed(written);
+    const auto key = runtime::trimmed(line.substr(0, line.find('=')));
+    if (!continues && starts_with_any(line, {"#", "!"}))
+      continue;
+    if (continues && !in_jaas && key != line && is_printable_setting(dotted(key)))
+      return previous;
+    const auto content = written.substr(0, written.find_last_not_of('\\') + 1);
+    in_jaas = (continues ? in_jaas : contains_any(key, {"jaas"})) &&
+              !runtime::trimmed(content).ends_with(';');
+    continues = (written.size() - content.size()) % 2 == 1;
+  }
+  return 0;
+}
+
 } // namespace
 
 bool is_one_of(std::string_view text, words all) {
@@ -82,6 +103,10 @@ void broker_settings::read_file(const std::string& path) {
   const auto properties = runtime::parse_java_properties(*text);
   if (!properties)
     return errors.push_back(path + ": " + properties.error());
+  if (const auto line = line_with_stray_backslash(*text); line != 0)
+    return errors.push_back(path + ':' + std::to_string(line) +
+                            " ends with a backslash, which makes the next setting a part of its "
+                            "value: remove the backslash");
   for (const auto& [key, property] : *properties) {
     const auto name = key.starts_with("listener.name.") ? dotted(key) : key;
     const auto line = static_cast<unsigned>(property.line);
@@ -98,9 +123,11 @@ void broker_settings::read_file(const std::string& path) {
              starts_with_any(key, {"User", "SCRAM-"}))
       reject(name, "seems to continue the previous line: end that line with a backslash, without "
                    "a space after it");
-    else if (!contains_any(name, {"jaas", "password"}) && // Errors would show such a path.
-             contains_any(property.value, {"password=", "password =", "LoginModule"}))
-      reject(name, "has another setting in its value: remove the backslash at the end of the line");
+    else if (contains_any(property.value, {"authorizer.class.name"}) ||
+             (!contains_any(name, {"jaas", "password"}) && // Errors would show such a path.
+              contains_any(property.value, {"password=", "password =", "LoginModule"})))
+      reject(name, "has another setting in its value: give each its own line, without a backslash "
+                   "between them");
   }
 }
 

@@ -65,11 +65,20 @@ void translate_topic_settings(translation& to) {
     list.text += (list.text.empty() ? "" : "; ") + entry;
   };
   for (const auto& row : topic_default_rows) {
-    const auto value = settings.take(row.broker_name);
+    std::string name = row.broker_name;
+    // Kafka before 4.0 also has one limit for both directions.
+    if (ends_with_any(name, {".before.max.ms", ".after.max.ms"}))
+      name = settings.first_of({name, "log.message.timestamp.difference.max.ms"});
+    const auto value = settings.take(name);
     if (contains_any(value, {";", "="}))
-      settings.reject(row.broker_name, "must have one value, on a line of its own");
+      settings.reject(name, "must have one value, on a line of its own");
     else if (!value.empty() && value != row.usual)
-      add(row.broker_name, row.topic_name + ('=' + value));
+      add(name, row.topic_name + ('=' + value));
+  }
+  const std::string policy = "log.cleanup.policy";
+  if (settings.all.contains(policy) && !settings.has(policy)) {
+    add(policy, "cleanup.policy=");
+    settings.note(policy, "is empty, so topics with this default delete nothing");
   }
   const auto roll = settings.first_of({"log.roll.ms", "log.roll.hours"});
   if (const auto time = take_milliseconds(settings, roll, 1))
@@ -114,6 +123,15 @@ void translate_limits(translation& to) {
 }
 
 } // namespace
+
+std::string broker_name_of(std::string_view topic_setting) {
+  if (is_one_of(topic_setting, {"retention.ms", "retention.minutes", "retention.hours"}))
+    return "log." + std::string{topic_setting};
+  for (const auto& row : topic_default_rows)
+    if (topic_setting == row.topic_name)
+      return row.broker_name;
+  return topic_setting == "segment.ms" ? "log.roll.ms" : "";
+}
 
 void translate_defaults(translation& to, std::size_t voters) {
   to.copy("auto.create.topics.enable", "kafka.auto_create");

@@ -1,7 +1,9 @@
 #include "config/kafka/image_variables.hpp"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
+#include <utility>
 
 #include "config/service_variable.hpp"
 #include "runtime/comma_list.hpp"
@@ -13,6 +15,11 @@ namespace lance::config::kafka {
 namespace {
 
 using name_pairs = std::initializer_list<std::pair<std::string, std::string>>;
+
+// In the order in which the JVM gets them: a later option wins.
+constexpr auto java_variables = std::to_array<std::string_view>(
+    {"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS",
+     "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_OPTS", "EXTRA_ARGS", "_JAVA_OPTIONS"});
 
 std::string variable_of(const load_request& request, std::string_view wanted) {
   for (const auto& [name, value] : request.environment)
@@ -162,19 +169,49 @@ void apply_format_arguments(broker_settings& to) {
     }
 }
 
+bool may_restrict_tls(std::string_view option) {
+  if (starts_with_any(option, {"-Dcom.sun.net.ssl.", "-Dcom.sun.security.", "-Docsp.",
+                               "-Dcom.redhat.fips", "-Dorg.bouncycastle.fips."}))
+    return !option.ends_with("=false");
+  return starts_with_any(option, {"-Djdk.tls.", "-Djdk.certpath.", "-Djdk.security.",
+                                  "-Djdk.disabled.", "-Dsun.security.ssl."}) &&
+         !option.starts_with("-Djdk.tls.client.");
+}
+
+// report_remaining() judges the settings java.*, because it knows whether the node uses TLS.
+void add_java_option(const std::string& variable, const std::string& option, broker_settings& to) {
+  const auto name = option.substr(0, option.find('='));
+  const auto value =
+      option.substr(std::min(option.find_first_not_of('=', name.size()), option.size()));
+  const auto named = variable + ": " + name;
+  if (name == std::string{"-D"} + jaas_file_setting)
+    to.all[jaas_file_setting] = {
+        value.substr(value.starts_with("file:") ? 5 : 0), {source::kafka, 0, variable}, true};
+  else if (is_one_of(name, {"-Djava.security.properties", "-Djava.security.policy"}) ||
+           (name == "-Djava.security.manager" && !is_one_of(value, {"allow", "disallow"})))
+    to.errors.push_back(named + " sets rules of Java's security that LANCE cannot honour: remove "
+                                "it, and use the keys of [tls] and [auth]");
+  else if (starts_with_any(name, {"@", "-XX:VMOptionsFile"}))
+    to.errors.push_back(
+        variable +
+        " names a file of Java options, which LANCE does not read: write the options themselves");
+  else if (may_restrict_tls(option))
+    to.all["java.tls.option." + std::to_string(to.all.size())] = {"set", {source::kafka, 0, named}};
+  else if (!option.empty())
+    to.all["java.options." + variable] = {"set",
+                                          {source::kafka, 0, "the JVM's options in " + variable}};
+}
+
 } // namespace
 
 void read_java_options(const load_request& request, broker_settings& to) {
-  const auto option = std::string{"-D"} + jaas_file_setting + '=';
-  for (const auto* variable : {"JAVA_TOOL_OPTIONS", "KAFKA_OPTS", "EXTRA_ARGS"}) {
-    const auto text = variable_of(request, variable);
-    const auto at = text.rfind(option);
-    if (at == std::string::npos)
-      continue;
-    const auto begin = std::min(text.find_first_not_of("=\"'", at + option.size()), text.size());
-    const auto path = text.substr(begin, text.find_first_of(" \t\r\n\"'", begin) - begin);
-    to.all[jaas_file_setting] = {
-        path.substr(path.starts_with("file:") ? 5 : 0), {source::kafka, 0, variable}, true};
+  for (const auto variable : java_variables) {
+    std::string option;
+    for (const char each : variable_of(request, variable) + ' ')
+      if (each == ' ' || each == '\t' || each == '\r' || each == '\n')
+        add_java_option(std::string{variable}, std::exchange(option, {}), to);
+      else if (each != '"' && each != '\'')
+        option += each;
   }
 }
 
@@ -188,9 +225,15 @@ void read_image_variables(const load_request& request, broker_settings& to) {
                                      "BROKER_ID_COMMAND", "RACK_COMMAND", "CUSTOM_INIT_SCRIPT",
                                      "STORAGE_FORMAT_ARGS"})
               : variable.starts_with(prefix) && !variable.substr(prefix.size()).starts_with("CFG_");
-      if (!matches || is_service_variable(variable, text) || runtime::plain_value(text).empty())
+      if (!matches || is_service_variable(variable, text) ||
+          std::ranges::count(java_variables, std::string_view{variable}) > 0)
         continue;
-      add_variable(variable, dotted(variable.substr(prefix.size())), text, to);
+      const auto name = dotted(variable.substr(prefix.size()));
+      // If these are empty, they keep records or withdraw permissions.
+      if (runtime::plain_value(text).empty() &&
+          !is_one_of(name, {"log.cleanup.policy", "super.users", "allow.everyone.if.no.acl.found"}))
+        continue;
+      add_variable(variable, name, text, to);
       // Files for other images often have a stray KAFKA_CFG_ variable, so not each one counts.
       to.of_bitnami |= starts_with_any(
           variable, {"KAFKA_CFG_LISTENER", "KAFKA_CFG_ADVERTISED_LISTENERS", "KAFKA_CLIENT_USERS",
@@ -204,8 +247,6 @@ void read_image_variables(const load_request& request, broker_settings& to) {
     apply_bitnami_defaults(to);
   derive_listeners(to);
   reject_commands(to);
-  if (to.origin_of(jaas_file_setting).name == "KAFKA_OPTS")
-    to.take("opts");
   if (to.has("create.topics"))
     to.note("create.topics", "is read only by LANCE's image: use lnc topic create");
 }

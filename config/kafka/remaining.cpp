@@ -39,7 +39,10 @@ std::string_view cure_for(const std::string& name, const std::string& value, con
                           const loaded& own) {
   const auto has_word = [&](words all) { return contains_any('.' + name + '.', all); };
   const bool uses_sasl = std::ranges::any_of(in.listeners, &listener_section::has_sasl);
-  if (name == "log.cleaner.enable" && lower_case(value) != "true")
+  if (name.starts_with("java.tls.option."))
+    return in.uses_tls ? "remove it, and restrict TLS with the keys of [tls]" : "";
+  if ((name == "log.cleaner.enable" && lower_case(value) != "true") ||
+      (name == "log.cleaner.threads" && whole_number(value) < 1))
     return "remove it, and use cleanup.policy=delete for topics that must not be compacted";
   if (is_one_of(name, {"remote.log.storage.system.enable", "confluent.tier.enable"}) &&
       lower_case(value) != "false" && !own.values.remote.enabled())
@@ -63,6 +66,22 @@ std::string_view cure_for(const std::string& name, const std::string& value, con
                                : "correct its name, or remove it";
 }
 
+// In place of an empty value, the default of these could delete records or admit clients.
+bool needs_value(const std::string& name) {
+  return starts_with_any(name, {"log.retention.", "log.local.retention.", "log.cleaner.",
+                                "log.roll.", "log.message.timestamp."}) ||
+         is_one_of(name, {"listeners", "log.dirs", "log.dir", "offsets.retention.minutes",
+                          "delete.topic.enable", "auto.create.topics.enable"}) ||
+         name.ends_with("ssl.client.auth") || name.ends_with(".sasl.enabled.mechanisms");
+}
+
+std::string ignored_name(const broker_settings& settings, const std::string& name) {
+  if (const auto of_broker = broker_name_of(name); !of_broker.empty())
+    return name + " (a broker's name for it is " + of_broker + ')';
+  const auto subject = settings.subject(name);
+  return subject == settings.origin_of(name).name ? subject : name;
+}
+
 } // namespace
 
 void report_remaining(translation& to, const loaded& own) {
@@ -70,6 +89,8 @@ void report_remaining(translation& to, const loaded& own) {
   std::string list;
   std::size_t count = 0;
   for (const auto& [name, setting] : settings.all) {
+    if (setting.value.empty() && setting.from.line != 0 && needs_value(name))
+      settings.reject(name, "is empty: give it a value, or remove the line");
     if (setting.used || setting.value.empty())
       continue;
     const auto cure =
@@ -78,8 +99,7 @@ void report_remaining(translation& to, const loaded& own) {
       settings.reject(name, "is a setting of security or retention that LANCE cannot honour: " +
                                 std::string{cure});
     } else if (++count <= listed_settings_max) {
-      const auto subject = settings.subject(name);
-      list += (list.empty() ? "" : ", ") + (subject == setting.from.name ? subject : name);
+      list += (list.empty() ? "" : ", ") + ignored_name(settings, name);
     }
   }
   if (count > listed_settings_max)

@@ -28,6 +28,9 @@ void translate_access(translation& to, const loaded& own, const node_listeners& 
 /// Sets the defaults of topics, consumer groups and connections.
 void translate_defaults(translation& to, std::size_t voters);
 
+/// Returns the broker's name for the default of a topic's setting, or an empty text.
+[[nodiscard]] std::string broker_name_of(std::string_view topic_setting);
+
 /// Rejects the remaining settings of security and retention, and lists the others in one notice.
 void report_remaining(translation& to, const loaded& own);
 

@@ -222,6 +222,53 @@ TEST_CASE("Kafka's configuration: what cannot be honoured stops the start") {
              Catch::Contains("Kafka's data"));
 }
 
+TEST_CASE("Kafka's configuration: empty values") {
+  const folder files;
+  CHECK(valid({}, files.save("log.cleanup.policy=")).kafka.topic_settings == "cleanup.policy=");
+  CHECK(valid({"KAFKA_LOG_CLEANUP_POLICY="}).kafka.topic_settings == "cleanup.policy=");
+  for (const auto* line : {"log.retention.ms=", "log.dirs=", "ssl.client.auth="})
+    CHECK_THAT(text_of(translated({}, files.save(line)).errors), Catch::Contains("is empty"));
+  const auto file = files.save("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n"
+                               "super.users=User:a");
+  CHECK(valid(with(secured(), {"KAFKA_SUPER_USERS="}), file).auth.super_users.empty());
+}
+
+TEST_CASE("Kafka's configuration: Java's options beside a JAAS file") {
+  const auto with_option = [](const std::string& option) {
+    return translated(
+        with(secured(), {"KAFKA_OPTS=-Djava.security.auth.login.config=/j " + option}));
+  };
+  for (const std::string name :
+       {"-Dcom.sun.net.ssl.checkRevocation", "-Djdk.tls.namedGroups", "-Djava.security.properties"})
+    CHECK_THAT(text_of(with_option(name + "=true").errors), Catch::Contains(name));
+  const auto harmless =
+      with_option("-javaagent:/a -Dcom.sun.management.jmxremote.ssl=true -Djavax.net.debug=ssl");
+  CHECK(harmless.ok());
+  CHECK_THAT(text_of(harmless.notices), Catch::Contains("KAFKA_OPTS"));
+  CHECK_THAT(text_of(with_option("").notices), !Catch::Contains("KAFKA_OPTS"));
+  CHECK(translated({"KAFKA_OPTS=-Djdk.tls.namedGroups=x25519"}).ok());
+}
+
+TEST_CASE("Kafka's configuration: a stray backslash hides no setting") {
+  const folder files;
+  for (const std::string line : {"num.io.threads=8 ", "ssl.key.password=a", "sasl.jaas.config=a; "})
+    for (const auto* next : {"authorizer.class.name=a", "log.retention.ms = -1"})
+      CHECK_THAT(text_of(translated({}, files.save(line + "\\\r\n" + next)).errors),
+                 Catch::Contains("/file:1 ends with a backslash"));
+  CHECK(valid({}, files.save("# a \\\nnum.partitions=2")).kafka.num_partitions == 2);
+}
+
+TEST_CASE("Kafka's configuration: older and misplaced settings of logs") {
+  CHECK(!translated({"KAFKA_LOG_CLEANER_THREADS=0"}).ok());
+  CHECK(valid({"KAFKA_LOG_MESSAGE_TIMESTAMP_DIFFERENCE_MAX_MS=5",
+               "KAFKA_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS=7"})
+            .kafka.topic_settings ==
+        "message.timestamp.before.max.ms=5; message.timestamp.after.max.ms=7");
+  const folder files;
+  CHECK_THAT(text_of(translated({}, files.save("retention.ms=1\ncleanup.policy=compact")).notices),
+             Catch::Contains("log.retention.ms") && Catch::Contains("log.cleanup.policy"));
+}
+
 TEST_CASE("JAAS: a listener's own section wins, and errors name the line") {
   const folder files;
   const auto path =
