@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -250,19 +251,26 @@ class claims_check {
   }
 
   // Without a separator, `a,b` may be one name or two. Its parts then grant nothing, but a DENY for
-  // one of them is not passed over.
+  // one of them is not passed over. The same holds for a list written as text, such as `["a"]`.
   std::vector<std::string> groups_in_text(const std::string& text) {
-    if (!issuer_.groups_separator.empty())
-      return parts_of_claim(text, issuer_.groups_separator);
-    if (text.find_first_of(",; ") != std::string::npos) {
-      unclear_groups unclear{issuer_.prefix, !issuer_.missing_groups.empty()};
-      for (const auto* separators : {",;[]\"", ",;[]\" "})
-        for (const auto& part : parts_of_claim(text, separators))
-          unclear.parts.push_back(issuer_.prefix + part);
-      std::erase(unclear.parts, issuer_.prefix + text);
+    const auto& separator = issuer_.groups_separator;
+    auto groups = separator.empty() ? std::vector{text} : parts_of_claim(text, separator);
+    if (text.find_first_of(separator.empty() ? ",; [\"" : "[\"") == std::string::npos)
+      return groups;
+    unclear_groups unclear{issuer_.prefix, !issuer_.missing_groups.empty()};
+    for (const auto* separators : {",;[]\"", ",;[]\" ", ",;[]'"})
+      for (const auto& part : parts_of_claim(text, separators))
+        unclear.parts.push_back(issuer_.prefix + part);
+    for (const auto& each : nlohmann::json::parse(text, nullptr, false)) // Names may have escapes.
+      if (each.is_string())
+        unclear.parts.push_back(issuer_.prefix + each.get<std::string>());
+    const std::set<std::string_view> certain{groups.begin(), groups.end()};
+    std::erase_if(unclear.parts, [&](std::string_view part) {
+      return certain.contains(part.substr(issuer_.prefix.size()));
+    });
+    if (!unclear.parts.empty())
       verdict_.login.unclear = std::move(unclear);
-    }
-    return {text};
+    return groups;
   }
 
   // Single sign-on has no fallback: a person could omit a scope, and so escape a DENY by name.

@@ -175,6 +175,18 @@ TEST_CASE("claims: the keys of an object are roles, unless the path is incomplet
     CHECK_THAT(verdict_on_claims(issuer, more).refusal, Catch::Contains("no list of names"));
 }
 
+TEST_CASE("claims: a group in a list that is written as text counts only for a DENY") {
+  auto issuer = sso_issuer();
+  issuer.groups_claim = "groups";
+  issuer.groups_separator = GENERATE(as<std::string>{}, "", ",");
+  for (const std::string text : {R"([\"bad\"])", "[bad]", "['bad']", R"([\"b\\u0061d\"])"}) {
+    const auto login = verdict_on_claims(issuer, R"("groups":")" + text + '"').login;
+    const auto bad = Catch::VectorContains(std::string{"sso:bad"});
+    CHECK_THAT(login.unclear.value_or(unclear_groups{}).parts, bad);
+    CHECK_THAT(login.groups, !bad);
+  }
+}
+
 TEST_CASE("claims: logout tokens are always refused, other types and bound tokens on request") {
   auto issuer = sso_issuer();
   jwt bound{.type = "application/AT+JWT"};

@@ -112,6 +112,7 @@ class MissingGroups(oauth_test.WithIssuer):
 
     def test_a_restore_keeps_the_choice_of_its_source(self):
         self.start_denying(missing_groups="empty", groups_separator=",")
+        self.assert_gives(TOPIC_FORBIDDEN, "eve", '["contractors"]')
         self.assert_gives(TOPIC_FORBIDDEN, "joe", "staff, contractors")
         self.assert_gives(0, "bob")
         self.lnc("backup", backup := os.path.join(self.root, "backup"))
