@@ -1,11 +1,20 @@
 #include "actors/console/admission.hpp"
 
+#include <algorithm>
+
 namespace lance::actors::console {
 
 namespace {
 
 bool shows_certificate(const provenance& from) noexcept {
   return !from.certificate_names.empty() || !from.certificate_subject.empty();
+}
+
+bool demands_certificate(const config::config& values) {
+  return values.tls.require_client_cert ||
+         std::ranges::any_of(values.listeners, [](const auto& each) {
+           return each.certificates == config::client_auth::required;
+         });
 }
 
 } // namespace
@@ -19,10 +28,14 @@ std::optional<std::string> why_no_json(const config::config& values, const prove
   if (!from.unknown_host.empty())
     return "this node does not know the name '" + from.unknown_host +
            "': open it by its IP address, or add the name to console.hosts";
-  if (values.tls.require_client_cert && !shows_certificate(from) && !values.console.allow_remote)
+  if (!demands_certificate(values) || shows_certificate(from) || values.console.allow_remote)
+    return std::nullopt;
+  if (values.listeners.empty())
     return "this node admits only clients with a certificate (tls.require_client_cert): open "
            "https:// with one, or set auth.enabled and log in";
-  return std::nullopt;
+  return "this node requires client certificates (client_auth or tls.require_client_cert): open "
+         "https:// with one, which needs tls.cert and an SSL listener's trust store as tls.ca, or "
+         "set auth.enabled and log in";
 }
 
 std::optional<std::string> why_no_login(const config::config& values, const provenance& from) {
@@ -42,7 +55,7 @@ std::optional<std::string> why_no_login(const config::config& values, const prov
 
 std::optional<std::string> why_no_records(const config::config& values, const provenance& from) {
   if (values.auth.enabled || values.console.allow_remote || from.local ||
-      (values.tls.require_client_cert && shows_certificate(from)))
+      (demands_certificate(values) && shows_certificate(from)))
     return std::nullopt;
   return std::string{"without authentication, records and changes are served only to the node's "
                      "own machine"} +

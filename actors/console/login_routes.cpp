@@ -38,6 +38,15 @@ http_answer with_cookie(http_answer answer, const visitor& client, const std::st
   return answer;
 }
 
+// The hint depends only on the configuration, so it does not show whether a user exists.
+login_refusal with_listener_hint(login_refusal refusal, const config::config& values) {
+  if (refusal.status == 401 &&
+      std::ranges::any_of(values.listeners, [](const auto& each) { return !each.users.empty(); }))
+    refusal.reason += "; users of a JAAS configuration are valid only on their listener: create a "
+                      "user for the console with lnc user set";
+  return refusal;
+}
+
 caller caller_by_certificate(const visitor& client) {
   const auto& from = client.from;
   caller who{{}, false, from.address};
@@ -266,7 +275,8 @@ login_result<http_answer> login_routes::log_in(const request& asked, visitor cli
       token ? sessions_->log_in(*client.book, {}, *token, address)
             : sessions_->log_in(*client.book, asked.text("user").value_or(""), *password, address);
   if (!cookie)
-    return tl::unexpected{cookie.error()};
+    return tl::unexpected{token ? cookie.error()
+                                : with_listener_hint(cookie.error(), with_.values)};
   client.who =
       client.book->with_login(caller_by_certificate(client), client_login{.user = cookie->name});
   client.session = *cookie;

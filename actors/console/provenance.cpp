@@ -28,12 +28,22 @@ bool only_lacks_port(const http_message& asked, std::string_view host) {
          host_in(std::string_view{asked.origin}.substr(scheme + 3)) == host;
 }
 
+// The HTTP port verifies certificates with tls.ca, which may be meant only for the nodes.
+bool has_users_of_common_ca(const config::config& values) {
+  return std::ranges::any_of(config::listeners_of(values), [&](const auto& each) {
+    return !each.shorthand.empty() ||
+           (each.protocol == config::security_protocol::ssl && each.ca == values.tls.ca &&
+            each.secrets.ca_pem == values.tls.secrets.ca_pem);
+  });
+}
+
 } // namespace
 
 provenance_rules::provenance_rules(const config::config& values, std::string machine_name)
     : proxies_(runtime::comma_list(values.console.trusted_proxies)),
       hosts_(runtime::comma_list(http_lower_case(values.console.hosts))),
-      machine_name_(std::move(machine_name)) {
+      machine_name_(std::move(machine_name)),
+      certificates_are_users_(has_users_of_common_ca(values)) {
   for (const auto* own : {&values.network.advertised, &values.network.bind, &values.http.bind})
     hosts_.push_back(http_lower_case(host_in(*own)));
   for (const auto& each : values.listeners)
@@ -88,8 +98,10 @@ provenance provenance_rules::judge(const http_message& asked, const http_peer& p
                   .local = peer.on_this_machine};
   auto host = asked.host;
   if (!from.proxied) {
-    from.certificate_names = peer.certificate_names;
-    from.certificate_subject = peer.certificate_subject;
+    if (certificates_are_users_) {
+      from.certificate_names = peer.certificate_names;
+      from.certificate_subject = peer.certificate_subject;
+    }
   } else if (trusts(peer.address)) {
     follow_proxies(asked, from);
     if (auto forwarded = first_forwarded(asked, "X-Forwarded-Host"); !forwarded.empty())

@@ -38,6 +38,7 @@ class provenance_rules {
   std::vector<std::string> proxies_;
   std::vector<std::string> hosts_;
   std::string machine_name_;
+  bool certificates_are_users_;
 };
 
 } // namespace lance::actors::console

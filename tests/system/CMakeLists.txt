@@ -172,6 +172,7 @@ lance_system_test("switching TLS on, and nodes that return" SCRIPT security/tls_
 lance_system_test("who may do what" SCRIPT security/auth_test.py)
 lance_system_test("tls" SCRIPT security/tls_test.py)
 lance_system_test("named listeners" SCRIPT security/listeners_test.py)
+lance_system_test("the console with named listeners" SCRIPT security/listener_console_test.py)
 lance_system_test("key stores" SCRIPT security/key_stores_test.py)
 lance_system_test("Kafka's clients with authentication" SCRIPT security/kafka_access_test.py)
 lance_system_test("tokens of issuers" SCRIPT security/oauth_test.py)
