@@ -108,6 +108,22 @@ class Entrypoint(Scripts):
         self.assertRegex(self.shell("kafka-topics --zookeeper localhost --describe"),
                          "(?s)a\tPartitionCount: 2.*b\t.*cleanup.policy=compact")
 
+    def test_a_listener_on_the_loopback_address_gets_a_notice(self):
+        self.start("For clients outside the container, use PLAINTEXT://0.0.0.0:")
+
+    def test_a_certificate_that_the_other_nodes_reject_stops_the_start(self):
+        files = certificates.Certificates(str(self.place))
+        files.authority("ca")
+        files.make("node", "ca", names=None)
+        self.environment.update(
+            KAFKA_NODE_ID="1", KAFKA_LOG_DIRS="logs",
+            KAFKA_CONTROLLER_QUORUM_VOTERS="1@127.0.0.1:1,2@127.0.0.1:2,3@127.0.0.1:3",
+            KAFKA_LISTENERS="PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:1",
+            KAFKA_LISTENER_SECURITY_PROTOCOL_MAP="CONTROLLER:SSL",
+            KAFKA_SSL_KEYSTORE_LOCATION="node.pem", KAFKA_SSL_TRUSTSTORE_LOCATION="ca.crt")
+        self.shell("cat node.key node.crt >node.pem")
+        self.assertIn("issue it with IP:127.0.0.1", self.shell("entrypoint", 2))
+
     def test_a_topic_that_cannot_be_created_fails_the_health_check(self):
         self.start("without the topics a", KAFKA_CREATE_TOPICS="a:1:3,b:1:1")
         self.assertIn("KAFKA_CREATE_TOPICS", self.shell("health", 1))
