@@ -118,8 +118,14 @@ std::vector<std::byte> of_places(const topology& places, some any) {
     return bytes_of(places.plan_join(any.row()));
   case 1:
     return bytes_of(places.plan_drain(any.node()));
-  case 2:
-    return bytes_of(places.plan_remove(any.node()));
+  case 2: {
+    // The controller removes no running node, so at least its own row stays. Here the first one
+    // does.
+    const auto node = any.node();
+    if (!places.nodes().empty() && places.nodes().begin()->first == node)
+      return {};
+    return bytes_of(places.plan_remove(node));
+  }
   case 3: {
     const auto moves = places.plan_moves(any.node(), 2);
     return moves.empty() ? std::vector<std::byte>{} : encode(moves.front());
