@@ -279,7 +279,8 @@ class Ends(Keys):
 
     def test_the_ready_file_goes_with_the_node(self):
         broker = self.broker()
-        self.assertEqual(set(broker.ready), {"pid", "node", "lwp", "peer", "http", "metrics"})
+        self.assertEqual(set(broker.ready),
+                         {"pid", "node", "lwp", "peer", "http", "metrics", "listeners"})
         self.assertIsNone(broker.ready["peer"], "there are no peers alone")
         self.assertEqual(broker.stop(), 0)
         self.assertFalse(os.path.exists(broker.ready_path))
