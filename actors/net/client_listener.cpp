@@ -30,7 +30,8 @@ std::string client_listener::mechanism_refusal(bool encrypted) const {
 
 std::string_view client_listener::address_of(node_id node, node_id self,
                                              const nodes_seen& nodes) const noexcept {
-  if (node == self && !alone)
+  // A node that runs alone has no named listeners in `nodes`.
+  if (node == self && !alone && login != listener_login::optional)
     return advertised;
   const auto* found = nodes.find(node);
   return found != nullptr ? found->address_on(name) : std::string_view{};
