@@ -39,6 +39,9 @@ class Scene(clusters.Test):
         if self.NODES > 1:
             self.cluster.wait_whole()
             self.lnc("cluster", "transfer", f"{TOPIC}/0", 1)
+            # The command only names the preferred leader. Fetches fail during the later transfer.
+            log = self.wait_row(TOPIC, lambda row: row["leader"] is not None)["log"]
+            wait_for(lambda: self.cluster.leader_of(log) is self.node, what="node 1 leads")
         wait_for(lambda: self.consumer(self.backlog.end - backlog.RECORDS_PER_BATCH).begin(1), equals=0)
 
     def consumer(self, offset=0, node=None):
