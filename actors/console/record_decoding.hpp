@@ -19,6 +19,8 @@ class record_decoding {
 
   /// Returns how many records a search has passed over by their bytes alone and why, or null.
   [[nodiscard]] json undecoded() const;
+  /// Returns how many records with a warning a search has passed over and one warning, or null.
+  [[nodiscard]] json warned() const;
   /// Tells whether a search has passed over records that a later search might decode.
   [[nodiscard]] bool incomplete() const noexcept { return incomplete_; }
 
@@ -26,12 +28,15 @@ class record_decoding {
   bool inspect(const client::record& one, client::decoded_record& decoded);
 
   client::schemas::registry* const registry_;
+  const std::string topic_;
   const client::record_filter filter_;
   const std::size_t json_bytes_;
   const client::deadline wait_until_;
   const client::deadline decode_until_;
   std::uint64_t undecoded_ = 0;
   std::string reason_;
+  std::uint64_t warned_ = 0;
+  std::string warning_;
   bool incomplete_ = false;
 };
 

@@ -214,6 +214,8 @@ response get_records(const request& asked) {
   page["command"] = consume_command_of(asked, query, has_json);
   if (auto undecoded = decoding.undecoded(); !undecoded.is_null())
     page["undecoded"] = std::move(undecoded);
+  if (auto warned = decoding.warned(); !warned.is_null())
+    page["warned"] = std::move(warned);
   page["records"] = std::move(rows);
   return json_answer(std::move(page));
 }

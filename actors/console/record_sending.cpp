@@ -1,14 +1,21 @@
 // The planner sends one record to a topic.
 #include "actors/console/change_plan.hpp"
 #include "client/admin/admin.hpp"
+#include "client/consumer/record_scan.hpp"
 #include "client/producer/partitioner.hpp"
 #include "client/producer/producer.hpp"
 #include "client/records/units.hpp"
+#include "client/schemas/record_decoder.hpp"
 #include "cluster/security/rights.hpp"
 
 namespace lance::actors::console {
 
 namespace {
+
+/// A preview looks for schema ids in so many of the newest records. The very newest one may be a
+/// tombstone, or a text that was sent by mistake.
+constexpr std::uint64_t sampled_records_max = 20;
+constexpr std::chrono::seconds sampling_time{2};
 
 struct typed_record {
   std::string topic{};
@@ -53,6 +60,59 @@ command_words produce_command_of(const typed_record& wanted) {
   else
     add_option(words, "--data", wanted.value);
   return words;
+}
+
+struct schema_sample {
+  client::decoded_record newest{}; ///< The ids of the newest key and value that have one.
+  bool complete = false;
+};
+
+// The function reads only ids, and never waits for the registry.
+schema_sample sample_schemas(const request& asked, const std::string& topic) {
+  schema_sample sample;
+  if (!asked.may(cluster::rights::read_topic, topic))
+    return sample;
+  auto node = asked.node;
+  node.until = client::deadline::earlier(node.until, client::deadline::after(sampling_time));
+  client::record_scan scan{
+      node,
+      {.topic = topic,
+       .from = {client::start_position::kind::latest},
+       .backward = true,
+       .limit = sampled_records_max,
+       .places_only = true,
+       .inspect = [&](const client::record& one, client::decoded_record& decoded) {
+         decoded = client::schemas::decode(one, topic, nullptr, node.until).record;
+         return true;
+       }}};
+  if (!scan.open())
+    return sample;
+  std::uint64_t records = 0;
+  for (; auto match = scan.next({16 * MiB, node.until}); ++records) {
+    if (!sample.newest.key)
+      sample.newest.key = std::move(match->decoded.key);
+    if (!sample.newest.value)
+      sample.newest.value = std::move(match->decoded.value);
+  }
+  sample.complete = records > 0 || (scan.troubles().empty() && scan.remaining().bytes == 0);
+  return sample;
+}
+
+void warn_of_schemas(change_plan& plan, const request& asked, const typed_record& wanted) {
+  const auto [newest, complete] = sample_schemas(asked, wanted.topic);
+  const auto warn = [&](const std::string& part, const client::decoded_payload& with) {
+    plan.warnings.push_back(
+        "Recent " + part + "s of this topic name a schema" +
+        (asked.hides_payloads ? "" : " (id " + with.schema_id + ")") + ". The console sends this " +
+        part + " as plain text, also if it is JSON. Consumers that expect the schema will fail.");
+  };
+  if (newest.value && !wanted.tombstone)
+    warn("value", *newest.value);
+  if (newest.key && wanted.key)
+    warn("key", *newest.key);
+  if (!complete)
+    plan.warnings.emplace_back("The console could not read the topic's records. It sends plain "
+                               "text, on which consumers fail if they expect a schema.");
 }
 
 // A record whose answer is lost is not sent again, so that one click never stores two records.
@@ -109,6 +169,8 @@ planned_change plan_record_sending(const request& asked, parameters& given) {
            : "Sends a record with a value of " + client::show_bytes(wanted.value.size())) +
       " to " + (partition ? "partition " + std::to_string(*partition) : "any partition") +
       " of topic '" + wanted.topic + "'.";
+  if (asked.flag("dry_run"))
+    warn_of_schemas(plan, asked, wanted);
   plan.warnings.emplace_back(
       "Consumers of the topic will process the record. It cannot be recalled.");
   if (wanted.key && !wanted.partition && count > 1)

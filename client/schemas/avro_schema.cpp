@@ -5,6 +5,8 @@
 #include <bit>
 #include <deque>
 #include <map>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include <nlohmann/json.hpp>
@@ -79,6 +81,8 @@ struct avro_type {
   std::int64_t per_second = 0;
   std::int64_t scale = 0;
   std::uint64_t size = 0;
+  std::string full_name{};               ///< Only records, enums and fixed types have a name.
+  bool has_alternatives = false;         ///< A union has several branches besides null.
   std::vector<std::string> names{};      ///< The names are those of fields or symbols.
   std::vector<const avro_type*> parts{}; ///< The parts are fields, branches, or one item type.
 };
@@ -100,6 +104,9 @@ class avro_parser {
         require(!each.is_array(), "a union contains a union");
         type.parts.push_back(parse(each, space, depth + 1));
       }
+      type.has_alternatives = std::ranges::count_if(type.parts, [](const avro_type* branch) {
+                                return branch->kind != avro_kind::null;
+                              }) > 1;
       return &type;
     }
     if (!member(node, "type").is_string())
@@ -168,6 +175,7 @@ class avro_parser {
                                 given != node.end() && given->is_string() ? text(*given) : outer);
     budget_.charge(name);
     auto& type = add(avro_kind::record);
+    type.full_name = name;
     named_[name] = &type;
     if (word == "fixed") {
       type.kind = avro_kind::fixed;
@@ -219,11 +227,65 @@ class avro_parser {
   std::map<std::string, const avro_type*> named_;
 };
 
+// The JSON shows a union as the value of its branch, so two records with the same fields look
+// alike. This class collects their names, by the JSON Pointers (RFC 6901) of the values.
+class branch_names {
+ public:
+  /// A step leads to a member of an object, or else to an item of an array.
+  struct step {
+    std::string_view member{};
+    std::optional<std::size_t> item{};
+  };
+
+  void enter(step inner) { path_.push_back(inner); }
+  void leave() { path_.pop_back(); }
+  [[nodiscard]] bool at_root() const noexcept { return path_.empty(); }
+
+  void add(const std::string& name) {
+    if (full_)
+      return;
+    std::string pointer;
+    for (const auto& [member, item] : path_) {
+      pointer += item ? '/' + std::to_string(*item) : "/";
+      for (const char& each : member.substr(0, bytes_max))
+        pointer += each == '~' ? "~0" : each == '/' ? "~1" : std::string_view{&each, 1};
+    }
+    bytes_ += pointer.size() + name.size();
+    full_ = bytes_ > bytes_max;
+    if (full_)
+      return;
+    if (std::exchange(empty_, false))
+      json_.raw("{");
+    json_.name(pointer);
+    json_.string(name);
+  }
+
+  /// Returns a JSON object, or an empty text without names.
+  [[nodiscard]] std::string take() { return empty_ ? "" : json_.take() + '}'; }
+
+ private:
+  static constexpr std::size_t bytes_max = 4 * KiB;
+
+  std::vector<step> path_;
+  json_writer json_{16 * bytes_max}; ///< Escapes and quotes cannot reach this bound.
+  std::size_t bytes_ = 0;
+  bool empty_ = true;
+  bool full_ = false;
+};
+
 // Each step reads or writes at least one byte, so the writer's bound also bounds the time.
 class avro_decoder {
  public:
-  avro_decoder(byte_reader& from, json_writer& to) : from_(from), to_(to) {}
+  avro_decoder(byte_reader& from, json_writer& to, decoded_payload& about)
+      : from_(from), to_(to), about_(about) {}
 
+  void root(const avro_type& type) {
+    about_.type = type.full_name;
+    value(type, 0);
+    about_.branches = branches_.take();
+  }
+
+ private:
   void value(const avro_type& type, int depth) {
     check_depth(depth);
     switch (type.kind) {
@@ -247,7 +309,7 @@ class avro_decoder {
     case avro_kind::enumeration:
       return to_.string(type.names[index(type.names.size(), "an enum has no such symbol")]);
     case avro_kind::choice:
-      return value(*type.parts[index(type.parts.size(), "a union has no such branch")], depth + 1);
+      return branch(type, depth);
     case avro_kind::array:
     case avro_kind::map:
       return blocks(type, depth);
@@ -255,13 +317,27 @@ class avro_decoder {
       to_.raw("{");
       for (std::size_t at = 0; at < type.parts.size(); ++at) {
         to_.name(type.names[at]);
-        value(*type.parts[at], depth + 1);
+        part(*type.parts[at], {type.names[at]}, depth);
       }
       return to_.raw("}");
     }
   }
 
- private:
+  void part(const avro_type& type, branch_names::step step, int depth) {
+    branches_.enter(step);
+    value(type, depth + 1);
+    branches_.leave();
+  }
+
+  void branch(const avro_type& type, int depth) {
+    const auto& chosen = *type.parts[index(type.parts.size(), "a union has no such branch")];
+    if (branches_.at_root())
+      about_.type = chosen.full_name;
+    else if (type.has_alternatives && !chosen.full_name.empty())
+      branches_.add(chosen.full_name);
+    value(chosen, depth + 1);
+  }
+
   static byte_view sized(byte_reader& from) {
     return from.bytes(static_cast<std::uint64_t>(from.zigzag()));
   }
@@ -275,15 +351,19 @@ class avro_decoder {
   void blocks(const avro_type& type, int depth) {
     const bool is_map = type.kind == avro_kind::map;
     to_.raw(is_map ? "{" : "[");
+    std::size_t items = 0;
     while (auto count = from_.zigzag()) {
       if (count < 0)
         from_.zigzag(); // A negative count is followed by the size of its block.
       for (; count != 0; count += count < 0 ? 1 : -1) {
-        if (is_map)
-          to_.name(as_text(sized(from_)));
-        else
+        if (is_map) {
+          const auto key = as_text(sized(from_));
+          to_.name(key);
+          part(*type.parts[0], {key}, depth);
+        } else {
           to_.next();
-        value(*type.parts[0], depth + 1);
+          part(*type.parts[0], {.item = items++}, depth);
+        }
       }
     }
     to_.raw(is_map ? "}" : "]");
@@ -332,7 +412,36 @@ class avro_decoder {
 
   byte_reader& from_;
   json_writer& to_;
+  decoded_payload& about_;
+  branch_names branches_;
 };
+
+// Java's and Python's libraries accept the words NaN and Infinity as defaults, although JSON lacks
+// them. A decoder needs no defaults, so the function puts the number 0 in their place.
+std::string with_finite_numbers(std::string_view text) {
+  std::string result;
+  while (!text.empty()) {
+    std::size_t size = 1;
+    if (text.starts_with("NaN") || text.starts_with("Infinity")) {
+      text.remove_prefix(text[0] == 'N' ? 3 : 8);
+      result += '0';
+      continue;
+    }
+    if (text[0] == '"') {
+      while (size < text.size() && text[size] != '"')
+        size += text[size] == '\\' ? 2U : 1U;
+      ++size;
+    } else if (text.starts_with("//")) {
+      size = text.find('\n');
+    } else if (text.starts_with("/*")) {
+      size = std::min(text.find("*/", 2), text.size()) + 2;
+    }
+    size = std::min(size, text.size());
+    result += text.substr(0, size);
+    text.remove_prefix(size);
+  }
+  return result;
+}
 
 class avro_schema final : public schema {
  public:
@@ -340,7 +449,7 @@ class avro_schema final : public schema {
     avro_parser parser{types_, budget_};
     for (const auto& text : texts) {
       require(has_few_brackets(text), "the schema has more than 200,000 opening brackets");
-      const auto tree = nlohmann::json::parse(text, nullptr, false, true);
+      const auto tree = nlohmann::json::parse(with_finite_numbers(text), nullptr, false, true);
       require(!tree.is_discarded(), "the schema is not JSON");
       root_ = parser.parse(tree, {}, 0);
     }
@@ -350,12 +459,13 @@ class avro_schema final : public schema {
   [[nodiscard]] std::size_t memory_bytes() const noexcept override { return budget_.bytes(); }
 
  private:
-  void write(const encoded_payload& from, json_writer& to) const override {
+  void write(const encoded_payload& from, json_writer& to, decoded_payload& about) const override {
     // Confluent's serializers write a payload of the plain type "bytes" without its length.
-    if (root_->kind == avro_kind::bytes && root_->logic == avro_logic::none)
+    if (root_->kind == avro_kind::bytes && root_->logic == avro_logic::none &&
+        from.id_in != id_place::apicurio_header)
       return to.base64(from.body);
     byte_reader reader{from.body};
-    avro_decoder{reader, to}.value(*root_, 0);
+    avro_decoder{reader, to, about}.root(*root_);
     require(reader.empty(), "bytes remain behind the value");
   }
 

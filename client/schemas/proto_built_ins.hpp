@@ -7,7 +7,7 @@
 namespace lance::client::schemas {
 
 inline constexpr std::array<std::string_view, 3> proto_built_ins{
-    R"(package google.protobuf;
+    R"(syntax = "proto3"; package google.protobuf;
 message Any { string type_url = 1; bytes value = 2; }
 message Duration { int64 seconds = 1; int32 nanos = 2; }
 message Timestamp { int64 seconds = 1; int32 nanos = 2; }
@@ -28,7 +28,7 @@ message UInt32Value { uint32 value = 1; }
 message BoolValue { bool value = 1; }
 message StringValue { string value = 1; }
 message BytesValue { bytes value = 1; })",
-    R"(package google.type;
+    R"(syntax = "proto3"; package google.type;
 enum CalendarPeriod { CALENDAR_PERIOD_UNSPECIFIED = 0; DAY = 1; WEEK = 2; FORTNIGHT = 3; MONTH = 4;
   QUARTER = 5; HALF = 6; YEAR = 7; }
 enum DayOfWeek { DAY_OF_WEEK_UNSPECIFIED = 0; MONDAY = 1; TUESDAY = 2; WEDNESDAY = 3; THURSDAY = 4;
@@ -59,7 +59,7 @@ message PostalAddress { int32 revision = 1; string region_code = 2; string langu
   repeated string recipients = 10; string organization = 11; }
 message Quaternion { double x = 1; double y = 2; double z = 3; double w = 4; }
 message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; })",
-    R"(package confluent.type;
+    R"(syntax = "proto3"; package confluent.type;
 message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; })"};
 
 } // namespace lance::client::schemas

@@ -13,6 +13,7 @@ class descriptor_reader {
   std::vector<const proto_type*> file(byte_view bytes) {
     const std::string package{as_text(last(bytes, 2).bytes)};
     const auto scope = package.empty() ? package : '.' + package;
+    read_syntax(bytes);
     std::vector<const proto_type*> messages;
     each(bytes, [&](const wire_field& part) {
       if (part.number == 4)
@@ -39,6 +40,26 @@ class descriptor_reader {
     return found;
   }
 
+  void read_syntax(byte_view file_bytes) {
+    constexpr std::uint64_t edition_2023 = 1000;
+    constexpr std::uint64_t edition_2026 = 1002;
+    const auto syntax = as_text(last(file_bytes, 12).bytes);
+    if (syntax == "editions") {
+      const auto edition = last(file_bytes, 14).value;
+      if (edition < edition_2023 || edition > edition_2026)
+        reject(unknown_edition, std::to_string(edition));
+    } else if (!syntax.empty() && syntax != "proto2" && syntax != "proto3") {
+      reject(unknown_edition, syntax);
+    }
+    implicit_presence_ = is_implicit(last(last(file_bytes, 8).bytes, 50).bytes, syntax == "proto3");
+  }
+
+  // Reads `field_presence` of a FeatureSet.
+  bool is_implicit(byte_view features, bool inherited) {
+    const auto presence = last(features, 1).value;
+    return presence == 0 ? inherited : presence == 2;
+  }
+
   const proto_type* message(byte_view bytes, const std::string& scope, int depth) {
     check_depth(depth);
     auto& type = types_.add_type(scope, as_text(last(bytes, 1).bytes));
@@ -56,7 +77,7 @@ class descriptor_reader {
   }
 
   void field(byte_view bytes, proto_type& to) {
-    proto_field made;
+    proto_field made{.implicit_presence = implicit_presence_};
     std::uint64_t number = 0;
     each(bytes, [&](const wire_field& part) {
       if (part.number == 1) {
@@ -71,7 +92,9 @@ class descriptor_reader {
         made.kind = static_cast<proto_kind>(part.value);
       } else if (part.number == 6) {
         made.type_name = as_text(part.bytes);
-      } else if (part.number == 9) {
+      } else if (part.number == 8) {
+        made.implicit_presence = is_implicit(last(part.bytes, 21).bytes, made.implicit_presence);
+      } else if (part.number == 9) { // A field that is `optional` in proto3 has a oneof too.
         made.oneof = part.value + 1;
       }
     });
@@ -93,6 +116,7 @@ class descriptor_reader {
 
   proto_types& types_;
   wire_reader wire_;
+  bool implicit_presence_ = false; ///< The default of the file.
 };
 
 } // namespace

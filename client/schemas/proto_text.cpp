@@ -1,5 +1,5 @@
 // The parser takes types from .proto text: proto2, proto3 and editions. It skips imports, services,
-// extensions and options, which do not change how a field is decoded.
+// extensions and most options, which do not change how a field is decoded.
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -30,16 +30,22 @@ class proto_parser {
   }
 
   std::vector<const proto_type*> file() {
-    const auto scope = proto_parser{*this}.package();
+    const auto settings = proto_parser{*this}.file_settings();
+    const auto& scope = settings.package;
+    implicit_presence_ = settings.implicit_presence;
     std::vector<const proto_type*> messages;
+    const auto add_message = [&](std::string_view name) {
+      messages.push_back(message(scope, name, 0));
+    };
     while (!token_.empty()) {
       accept_visibility();
       if (accept("message"))
-        messages.push_back(message(scope, word(), 0));
+        add_message(word());
       else if (accept("enum"))
         enumeration(scope);
-      else if (is_any(
-                   {"syntax", "edition", "package", "import", "option", "service", "extend", ";"}))
+      else if (accept("extend"))
+        extension(add_message);
+      else if (is_any({"syntax", "edition", "package", "import", "option", "service", ";"}))
         skip_statement();
       else
         unexpected("a definition");
@@ -48,12 +54,35 @@ class proto_parser {
   }
 
  private:
-  // The package may stand behind the messages that it names.
-  std::string package() {
-    for (; !token_.empty(); skip_statement())
+  struct settings_of_file {
+    std::string package{};
+    bool implicit_presence = false;
+  };
+
+  // The package and the options may stand after the messages to which they apply.
+  settings_of_file file_settings() {
+    settings_of_file found;
+    for (; !token_.empty(); skip_statement()) {
       if (accept("package"))
-        return '.' + dotted_name();
-    return {};
+        found.package = '.' + dotted_name();
+      else if (accept("syntax"))
+        found.implicit_presence = one_of({"proto2", "proto3"}) == "proto3";
+      else if (accept("edition"))
+        one_of({"2023", "2024", "2026"});
+      else if (accept("option"))
+        found.implicit_presence = option(found.implicit_presence);
+    }
+    return found;
+  }
+  std::string_view one_of(std::initializer_list<std::string_view> editions) {
+    expect("=");
+    if (!token_.starts_with('"') && !token_.starts_with('\''))
+      unexpected("a string");
+    const auto quoted = advance();
+    const auto edition = quoted.substr(1, quoted.size() - 2);
+    if (std::ranges::find(editions, edition) == editions.end())
+      reject(unknown_edition, edition);
+    return edition;
   }
 
   void skip_space() {
@@ -138,27 +167,60 @@ class proto_parser {
     return negative ? -std::int64_t{value} : std::int64_t{value};
   }
 
+  // Returns the current token, and counts the brackets that are open after it.
+  std::string_view advance_counting(std::size_t& open) {
+    const bool closes = is_any({"}", "]"});
+    require(!token_.empty() && (!closes || open > 0), "a statement does not end");
+    if (closes)
+      --open;
+    else if (is_any({"{", "["}))
+      ++open;
+    return advance();
+  }
   // Skips up to a semicolon or the end of a block.
   void skip_statement() {
-    for (std::size_t open = 0;;) {
-      const auto token = advance();
-      require(!token.empty() && (token != "}" || open > 0), "a statement does not end");
-      if (token == "{")
-        ++open;
-      else if (token == "}")
-        --open;
-      if (open == 0 && (token == "}" || token == ";"))
+    for (std::size_t open = 0;;)
+      if (const auto token = advance_counting(open); open == 0 && (token == "}" || token == ";"))
         return;
-    }
   }
-  void skip_options() {
-    for (std::size_t open = accept("[") ? 1 : 0; open > 0;) {
-      const auto token = advance();
-      require(!token.empty(), "the options of a field do not end");
-      if (token == "[")
-        ++open;
-      else if (token == "]")
-        --open;
+
+  // Reads one option, and returns whether the presence of fields is implicit after it. The feature
+  // has the form `features.field_presence = IMPLICIT` or `features = { field_presence: IMPLICIT }`.
+  bool option(bool implicit_presence) {
+    const bool is_feature = token_ == "features";
+    for (std::size_t open = 0; open > 0 || !is_any({",", "]", ";"});)
+      if (advance_counting(open) == "field_presence" && is_feature && (accept("=") || accept(":")))
+        implicit_presence = token_ == "IMPLICIT";
+    return implicit_presence;
+  }
+  // Reads the options of a field or an enum value, if it has any. Returns the same as option().
+  bool options(bool implicit_presence = false) {
+    if (!accept("["))
+      return implicit_presence;
+    for (bool more = true; more; more = accept(","))
+      implicit_presence = option(implicit_presence);
+    expect("]");
+    return implicit_presence;
+  }
+
+  // A group defines a message in the scope around `extend`, and message indexes count it.
+  template <class AddMessage>
+  void extension(const AddMessage& add_message) {
+    dotted_name();
+    for (expect("{"); !accept("}");) {
+      if (is_any({"optional", "required", "repeated"}))
+        advance();
+      if (accept("group")) {
+        const auto name = word();
+        expect("=");
+        integer();
+        options();
+        if (token_ == "{") {
+          add_message(name);
+          continue;
+        }
+      }
+      skip_statement();
     }
   }
 
@@ -173,7 +235,7 @@ class proto_parser {
       const auto name = word();
       expect("=");
       types_.add_symbol(type, static_cast<std::int32_t>(integer()), name);
-      skip_options();
+      options();
       expect(";");
     }
   }
@@ -195,7 +257,9 @@ class proto_parser {
         if (accept("map_entry") && accept("="))
           type.is_map_entry = token_ == "true";
         skip_statement();
-      } else if (is_any({"reserved", "extensions", "extend", ";"})) {
+      } else if (accept("extend")) {
+        extension([&](std::string_view group) { nested_message(type, group, maps, depth); });
+      } else if (is_any({"reserved", "extensions", ";"})) {
         skip_statement();
       } else {
         field(type, 0, maps, depth);
@@ -235,8 +299,7 @@ class proto_parser {
 
   void field(proto_type& in, std::uint64_t oneof_number, std::size_t& maps, int depth) {
     const bool repeated = accept("repeated");
-    if (!repeated && is_any({"optional", "required"}))
-      advance();
+    const bool labelled = !repeated && (accept("optional") || accept("required"));
     auto made = field_of(dotted_name());
     made.repeated = repeated;
     made.oneof = oneof_number;
@@ -249,7 +312,7 @@ class proto_parser {
     made.name = name;
     expect("=");
     const auto number = static_cast<std::uint64_t>(integer());
-    skip_options();
+    made.implicit_presence = options(implicit_presence_ && !labelled);
     if (made.type_name == "group" && token_ == "{") {
       made.type_name = nested_message(in, name, maps, depth).name;
       for (auto& each : made.name)
@@ -279,6 +342,7 @@ class proto_parser {
   proto_types& types_;
   std::string_view rest_;
   std::string_view token_;
+  bool implicit_presence_ = false; ///< The default of the file.
 };
 
 } // namespace

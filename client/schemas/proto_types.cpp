@@ -35,22 +35,27 @@ const proto_type* proto_types::find(std::string_view full_name) const {
 
 void proto_types::link() {
   for (auto& type : types_)
-    for (auto& entry : type.fields) {
-      auto& field = entry.second;
-      if (field.type_name.empty())
-        continue;
-      if (field.type_name.starts_with('.')) {
-        field.type = find(field.type_name);
-      } else {
-        for (auto scope = type.name;; scope.resize(scope.rfind('.'))) {
-          field.type = find(scope + '.' + field.type_name);
-          if (field.type != nullptr || scope.empty())
-            break;
-        }
-      }
-      if (field.type != nullptr)
-        field.kind = field.type->is_enum ? proto_kind::enumeration : proto_kind::message;
+    for (auto& [number, field] : type.fields) {
+      if (!field.type_name.empty())
+        link_field(type, field);
+      const bool has_default = field.kind != proto_kind::message && field.kind != proto_kind::named;
+      if (field.repeated || (field.implicit_presence && field.oneof == 0 && has_default))
+        type.without_presence.push_back(number);
     }
+}
+
+void proto_types::link_field(const proto_type& in, proto_field& field) const {
+  if (field.type_name.starts_with('.')) {
+    field.type = find(field.type_name);
+  } else {
+    for (auto scope = in.name;; scope.resize(scope.rfind('.'))) {
+      field.type = find(scope + '.' + field.type_name);
+      if (field.type != nullptr || scope.empty())
+        break;
+    }
+  }
+  if (field.type != nullptr)
+    field.kind = field.type->is_enum ? proto_kind::enumeration : proto_kind::message;
 }
 
 } // namespace lance::client::schemas

@@ -37,12 +37,18 @@ enum class proto_kind : std::uint8_t {
   sint64
 };
 
+/// A later edition may change the encoding of a type, so its schemas are rejected.
+inline constexpr std::string_view unknown_edition =
+    "the syntax or edition is none of proto2, proto3, 2023, 2024 and 2026:";
+
 struct proto_type;
 
 struct proto_field {
   std::string name{};
   proto_kind kind = proto_kind::named;
   bool repeated = false;
+  /// The default value of a singular field is not written, unless the field is a message.
+  bool implicit_presence = false;
   std::uint64_t oneof = 0; ///< The fields of one oneof share a number above 0.
   std::string type_name{};
   const proto_type* type = nullptr; ///< The pointer stays null if no file defines `type_name`.
@@ -53,6 +59,8 @@ struct proto_type {
   bool is_enum = false;
   bool is_map_entry = false;
   std::map<std::uint64_t, proto_field> fields{};
+  /// The numbers of the fields whose absence means their default value, or an empty list or map.
+  std::vector<std::uint64_t> without_presence{};
   std::map<std::int32_t, std::string> symbols{};
   std::vector<const proto_type*> messages{}; ///< Message indexes count these nested messages.
   /// The member counts the maps before this nested message in .proto text. Their types are not in
@@ -68,7 +76,7 @@ class proto_types {
   /// Adds a file, as .proto text or as a FileDescriptorProto. Returns its top-level messages.
   std::vector<const proto_type*> add_text(std::string_view text);
   std::vector<const proto_type*> add_descriptor(byte_view bytes);
-  /// Finds the type of each field, after the last file.
+  /// Finds the type and the presence of each field, after the last file.
   void link();
 
   proto_type& add_type(const std::string& scope, std::string_view name);
@@ -80,6 +88,8 @@ class proto_types {
   [[nodiscard]] std::size_t memory_bytes() const noexcept { return budget_.bytes(); }
 
  private:
+  void link_field(const proto_type& in, proto_field& field) const;
+
   const proto_types* fallback_;
   std::deque<proto_type> types_;
   std::map<std::string_view, const proto_type*> by_name_;

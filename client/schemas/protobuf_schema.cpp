@@ -99,15 +99,24 @@ std::string integer_text(proto_kind kind, std::uint64_t value) {
 
 class protobuf_decoder {
  public:
-  protobuf_decoder(const proto_types& types, json_writer& to) : types_(types), to_(to) {}
+  protobuf_decoder(const proto_types& types, json_writer& to, bool with_defaults)
+      : types_(types), to_(to), with_defaults_(with_defaults) {}
 
+  /// Returns the number of fields that the JSON lacks, because they do not fit the schema.
+  std::size_t root(const proto_type& type, byte_view bytes) {
+    const wire_field whole{.bytes = bytes};
+    message(type, {&whole, 1}, 0);
+    return unknown_fields_;
+  }
+
+ private:
   void message(const proto_type& type, occurrences parts, int depth) {
     check_depth(depth);
-    const auto fields = split(type, parts);
+    auto fields = split(type, parts);
     const auto known = well_known_name(type);
     if (known.empty()) {
       to_.raw("{");
-      members(type, fields, depth);
+      members(type, std::move(fields), depth);
       to_.raw("}");
     } else if (known == "Timestamp" || known == "Duration") {
       time(fields, known == "Duration");
@@ -123,7 +132,6 @@ class protobuf_decoder {
     }
   }
 
- private:
   message_fields split(const proto_type& type, occurrences parts) {
     message_fields fields;
     std::map<std::uint64_t, std::uint64_t> chosen; // The map has the set field of each oneof.
@@ -131,8 +139,10 @@ class protobuf_decoder {
       for (byte_reader from{part.bytes}; !from.empty();) {
         const auto one = wire_.next(from);
         const auto declared = type.fields.find(one.number);
-        if (declared == type.fields.end() || !fits_field(declared->second, one.type))
+        if (declared == type.fields.end() || !fits_field(declared->second, one.type)) {
+          ++unknown_fields_;
           continue;
+        }
         if (const auto oneof = declared->second.oneof; oneof != 0)
           if (const auto other = std::exchange(chosen[oneof], one.number); other != one.number)
             fields.erase(other);
@@ -141,7 +151,10 @@ class protobuf_decoder {
     return fields;
   }
 
-  void members(const proto_type& type, const message_fields& fields, int depth) {
+  void members(const proto_type& type, message_fields fields, int depth) {
+    if (with_defaults_)
+      for (const auto number : type.without_presence)
+        fields.try_emplace(number);
     for (const auto& [number, all] : fields) {
       const auto& declared = declared_field(type, number);
       to_.name(declared.name);
@@ -278,7 +291,9 @@ class protobuf_decoder {
 
   const proto_types& types_;
   json_writer& to_;
+  const bool with_defaults_;
   wire_reader wire_;
+  std::size_t unknown_fields_ = 0;
 };
 
 struct built_in_files {
@@ -309,11 +324,65 @@ class protobuf_schema final : public schema {
   [[nodiscard]] std::size_t memory_bytes() const noexcept override { return types_.memory_bytes(); }
 
  private:
-  void write(const encoded_payload& from, json_writer& to) const override {
-    byte_reader front{from.id_in_header ? from.indexes : from.body};
-    const auto& type = read_indexes(front);
-    const wire_field whole{.bytes = from.id_in_header ? from.body : front.rest()};
-    protobuf_decoder{types_, to}.message(type, {&whole, 1}, 0);
+  void write(const encoded_payload& from, json_writer& to, decoded_payload& about) const override {
+    byte_reader body{from.body};
+    const auto& type = read_type(from, body);
+    about.type = type.name.substr(1);
+    try {
+      about.unknown_fields = protobuf_decoder{types_, to, true}.root(type, body.rest());
+    } catch (const json_too_long&) { // Many wide messages with few set fields reach the bound.
+      to.clear();
+      about.unknown_fields = protobuf_decoder{types_, to, false}.root(type, body.rest());
+      about.warn("default values are left out, because the JSON would be too long");
+    }
+    if (const auto count = about.unknown_fields; count > 0)
+      about.warn(std::to_string(count) + (count == 1
+                                              ? " field does not fit the schema, and is left out"
+                                              : " fields do not fit the schema, and are left out"));
+  }
+
+  // Leaves only the message itself in `body`.
+  const proto_type& read_type(const encoded_payload& from, byte_reader& body) const {
+    if (from.id_in == id_place::confluent_header) {
+      byte_reader indexes{from.message};
+      return read_indexes(indexes);
+    }
+    if (const auto* type = read_name(body))
+      return *type;
+    if (from.id_in == id_place::payload)
+      return read_indexes(body);
+    const auto name = as_text(from.message);
+    if (name.empty() && messages_.size() == 1)
+      return *messages_[0];
+    const auto* type = top_level_message(name);
+    if (type == nullptr)
+      reject("the schema lacks the message that Apicurio's header names:", name);
+    return *type;
+  }
+
+  // In place of indexes, Apicurio's serializers write the length of a small message, whose only
+  // field is the name of the type. Read as indexes, its letters would need dozens of nested
+  // messages at each level.
+  const proto_type* read_name(byte_reader& from) const {
+    const auto bytes = as_text(from.rest());
+    if (bytes.size() < 3 || bytes[1] != '\x0a')
+      return nullptr;
+    const std::size_t size = static_cast<unsigned char>(bytes[2]);
+    if (static_cast<unsigned char>(bytes[0]) != size + 2)
+      return nullptr;
+    const auto* type = top_level_message(bytes.substr(3, size));
+    if (type != nullptr)
+      from.bytes(3 + size);
+    return type;
+  }
+
+  // The name lacks the package.
+  [[nodiscard]] const proto_type* top_level_message(std::string_view name) const {
+    if (messages_.empty())
+      return nullptr;
+    const auto& first = messages_[0]->name;
+    const auto* type = types_.find(first.substr(0, first.rfind('.') + 1).append(name));
+    return type != nullptr && !type->is_enum ? type : nullptr;
   }
 
   // The indexes are a path through the nested messages. An empty path means the first message.

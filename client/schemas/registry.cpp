@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t cached_schemas_max = 4096;
 constexpr std::size_t cached_bytes_max = 32 * MiB;
 constexpr std::size_t downloads_max = 8;
-/// Binary keys can look like any number of schema ids.
+/// Binary keys and values can look like any number of schema ids.
 constexpr std::size_t wrong_guesses_max = 20;
 constexpr std::chrono::seconds download_time_max{60};
 constexpr std::chrono::seconds registry_retry{1};
@@ -43,20 +43,22 @@ registry::registry(registry_options options)
 registry::registry(registry_options options, std::unique_ptr<runtime::http_client> http)
     : options_(std::move(options)), http_(std::move(http)) {}
 
-found_schema registry::find(const std::string& id, deadline until, bool guessed) {
+found_schema registry::find(const schema_name& name, deadline until, id_guess guess) {
   if (!http_)
     return refuse(errc::bad_config, http_.error());
   std::unique_lock lock{mutex_};
-  auto known = by_id_.find(id);
-  const bool may_request = !guessed || may_guess();
-  if (known == by_id_.end()) {
+  auto known = by_name_.find(name);
+  const bool guessed = guess != id_guess::none;
+  const bool may_request = !guessed || may_guess(name.subject);
+  if (known == by_name_.end()) {
     if (!may_request)
       return refuse(errc::bad_format, "the registry was not asked, because it has just rejected "
-                                      "the ids of many other keys");
+                                      "the ids of many other records");
     if (loading_ >= downloads_max)
       return registry_is_slow("the registry has not answered for other schemas yet");
-    entries_.push_front(std::make_shared<entry>(entry{.id = id, .retry_at = deadline::at_ns(0)}));
-    known = by_id_.emplace(id, entries_.begin()).first;
+    entries_.push_front(
+        std::make_shared<entry>(entry{.name = name, .retry_at = deadline::at_ns(0)}));
+    known = by_name_.emplace(name, entries_.begin()).first;
   }
   entries_.splice(entries_.begin(), entries_, known->second);
   const auto target = entries_.front();
@@ -77,36 +79,41 @@ found_schema registry::find(const std::string& id, deadline until, bool guessed)
     return registry_is_slow("the registry has not answered yet");
   const auto& found = *target->found;
   // A registry with permissions may forbid an id that does not exist.
-  if (guessed && !found && found.error().code == errc::not_authorized)
+  if (guess == id_guess::in_key && !found && found.error().code == errc::not_authorized)
     return refuse(errc::bad_format, found.error().sentence);
   return found;
 }
 
-bool registry::may_guess() {
+bool registry::may_guess(const std::string& subject) {
   if (guess_period_end_.passed()) {
     guess_period_end_ = deadline::after(options_.guess_period);
-    wrong_guesses_ = 0;
+    wrong_guesses_.clear();
   }
-  return wrong_guesses_ < wrong_guesses_max;
+  const auto found = wrong_guesses_.find(subject);
+  return found == wrong_guesses_.end() || found->second < wrong_guesses_max;
 }
 
 void registry::begin(const std::shared_ptr<entry>& target) {
   auto password = read_registry_password(options_.password_file);
   if (!password)
     return finish(*target, tl::unexpected{password.error()});
+  auto download = schema_download::begin(options_.url, target->name);
+  if (!download)
+    return finish(*target, tl::unexpected{download.error()});
   request(
-      std::make_shared<attempt>(attempt{**http_, target, schema_download{target->id},
-                                        *std::move(password), deadline::after(download_time_max)}));
+      std::make_shared<attempt>(attempt{**http_, target, *std::move(download), *std::move(password),
+                                        deadline::after(download_time_max)}));
 }
 
 void registry::request(const std::shared_ptr<attempt>& current) {
   if (current->until.passed())
     return finish(*current->target,
-                  registry_is_slow("the registry needs more than a minute for the references"));
-  const auto base = options_.url.substr(0, options_.url.find_last_not_of('/') + 1);
+                  registry_is_slow("the registry needs more than a minute for the schema"));
   current->http.get(
-      {.url = base + current->download.path(),
-       .headers = {"Accept: application/vnd.schemaregistry.v1+json, application/json"},
+      {.url = current->download.url(),
+       .headers = {current->target->name.is_apicurio()
+                       ? "Accept: */*"
+                       : "Accept: application/vnd.schemaregistry.v1+json, application/json"},
        .user = options_.user,
        .password = current->password,
        .ca_file = options_.ca_file,
@@ -127,14 +134,14 @@ void registry::request(const std::shared_ptr<attempt>& current) {
 void registry::finish(entry& target, found_schema found) {
   const std::lock_guard lock{mutex_};
   if (found) {
-    target.bytes = (*found)->memory_bytes();
+    target.bytes = found->parsed->memory_bytes();
     target.retry_at = deadline::never();
     bytes_ += target.bytes;
   } else {
     const auto code = found.error().code;
     target.retry_at = deadline::after(code == errc::bad_format ? schema_retry : registry_retry);
     if (target.guessed && (code == errc::bad_format || code == errc::not_authorized))
-      ++wrong_guesses_;
+      ++wrong_guesses_[target.name.subject];
   }
   target.found = std::move(found);
   evict();
@@ -150,7 +157,7 @@ void registry::evict() {
     if (oldest.loading)
       continue;
     bytes_ -= oldest.bytes;
-    by_id_.erase(oldest.id);
+    by_name_.erase(oldest.name);
     at = entries_.erase(at);
   }
 }

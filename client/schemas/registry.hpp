@@ -26,9 +26,12 @@ struct registry_options {
   /// Callers wait only during this first part of a download. A slow registry therefore delays few
   /// callers, and not each of them.
   std::chrono::nanoseconds patience = std::chrono::hours{1};
-  /// The registry gets no more guessed ids in a period in which it has rejected 20 of them.
+  /// The registry gets no more guessed ids of a subject in a period in which it has rejected 20.
   std::chrono::nanoseconds guess_period = std::chrono::seconds{10};
 };
+
+/// An id is a guess if it comes from the front of a payload, whose bytes may only look like one.
+enum class id_guess : std::uint8_t { none, in_value, in_key };
 
 class registry {
  public:
@@ -37,14 +40,14 @@ class registry {
   registry(registry_options options, std::unique_ptr<runtime::http_client> http);
 
   /// Blocks at most until the deadline. The error bad_format concerns only this schema. All other
-  /// errors concern the registry, and are retriable if it is slow or unavailable. An id is
-  /// `guessed` if it comes from bytes that may only look like one.
-  [[nodiscard]] found_schema find(const std::string& id, deadline until, bool guessed = false);
+  /// errors concern the registry, and are retriable if it is slow or unavailable.
+  [[nodiscard]] found_schema find(const schema_name& name, deadline until,
+                                  id_guess guess = id_guess::none);
   [[nodiscard]] const registry_options& options() const noexcept { return options_; }
 
  private:
   struct entry {
-    std::string id{};
+    schema_name name{};
     std::optional<found_schema> found{}; ///< A failure stays here during the next attempt.
     bool loading = false;
     bool guessed = false;
@@ -61,7 +64,7 @@ class registry {
   };
   using recency = std::list<std::shared_ptr<entry>>;
 
-  [[nodiscard]] bool may_guess();
+  [[nodiscard]] bool may_guess(const std::string& subject);
   void begin(const std::shared_ptr<entry>& target);
   void request(const std::shared_ptr<attempt>& current);
   void finish(entry& target, found_schema found);
@@ -71,10 +74,11 @@ class registry {
   std::mutex mutex_;
   std::condition_variable finished_;
   recency entries_; ///< The entry that was used last is the first.
-  std::map<std::string, recency::iterator> by_id_;
+  std::map<schema_name, recency::iterator> by_name_;
   std::size_t bytes_ = 0;
   std::size_t loading_ = 0;
-  std::size_t wrong_guesses_ = 0;
+  /// Rejected ids of this period by subject, so that one binary topic does not hold back others.
+  std::map<std::string, std::size_t> wrong_guesses_;
   deadline guess_period_end_ = deadline::at_ns(0);
   /// The client is the last member, because its callbacks use all others.
   const tl::expected<std::unique_ptr<runtime::http_client>, std::string> http_;

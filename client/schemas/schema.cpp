@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "client/records/text.hpp"
 #include "client/schemas/avro_schema.hpp"
 #include "client/schemas/json_writer.hpp"
 #include "client/schemas/protobuf_schema.hpp"
@@ -20,7 +21,8 @@ class json_schema final : public schema {
   [[nodiscard]] std::size_t memory_bytes() const noexcept override { return sizeof(*this); }
 
  private:
-  void write(const encoded_payload& from, json_writer& to) const override {
+  void write(const encoded_payload& from, json_writer& to,
+             decoded_payload& /*about*/) const override {
     auto text = as_text(from.body);
     if (text.starts_with("\xef\xbb\xbf"))
       text.remove_prefix(3);
@@ -62,17 +64,22 @@ schema::parse(std::string_view type, std::span<const std::string> texts) {
   }
 }
 
-tl::expected<std::string, std::string> schema::decode(const encoded_payload& from,
-                                                      std::size_t json_bytes_max) const {
+decoded_payload schema::decode(const encoded_payload& from, std::size_t json_bytes_max) const {
   // A few bytes can stand for any amount of JSON, such as an array of 2^60 nulls. A bound that
   // grows with the payload also bounds the time for a batch of many small records.
   json_writer json{std::min<std::size_t>(64 * KiB + 256 * from.body.size(), json_bytes_max)};
+  decoded_payload result{.format = format()};
   try {
-    write(from, json);
+    write(from, json, result);
   } catch (const malformed& why) {
-    return tl::unexpected{std::string{why.what()}};
+    return {.format = format(), .error = why.what()};
   }
-  return json.take();
+  if (json.has_replaced_bytes())
+    result.warn("a string is not UTF-8, and has U+FFFD in place of the invalid bytes");
+  result.json = json.take();
+  if (!valid_utf8(as_bytes(result.type))) // A descriptor may have any bytes in a name.
+    result.type = excerpt(result.type);
+  return result;
 }
 
 } // namespace lance::client::schemas

@@ -3,11 +3,13 @@
 // time. A schema never changes, and any thread may use it.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include "client/records/decoded_record.hpp"
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
@@ -16,12 +18,14 @@ namespace lance::client::schemas {
 
 class json_writer;
 
+enum class id_place : std::uint8_t { payload, confluent_header, apicurio_header };
+
 /// A payload has these parts behind its schema id.
 struct encoded_payload {
   byte_view body{};
-  /// Protobuf's message indexes are here if the id was in a header, and otherwise lead the body.
-  byte_view indexes{};
-  bool id_in_header = false;
+  id_place id_in = id_place::payload;
+  /// Protobuf's message indexes from Confluent's header, or the message's name from Apicurio's.
+  byte_view message{};
 };
 
 class schema {
@@ -33,15 +37,17 @@ class schema {
   [[nodiscard]] static tl::expected<std::shared_ptr<const schema>, std::string>
   parse(std::string_view type, std::span<const std::string> texts);
 
-  /// Returns one line of JSON, or the reason why the payload does not fit the schema.
-  [[nodiscard]] tl::expected<std::string, std::string>
-  decode(const encoded_payload& from, std::size_t json_bytes_max = 16 * MiB) const;
+  /// Returns one line of JSON with its type and warnings, or the error why the payload does not fit
+  /// the schema. The result lacks `schema_id`.
+  [[nodiscard]] decoded_payload decode(const encoded_payload& from,
+                                       std::size_t json_bytes_max = 16 * MiB) const;
   [[nodiscard]] virtual std::string_view format() const noexcept = 0;
   [[nodiscard]] virtual std::size_t memory_bytes() const noexcept = 0;
 
  private:
-  /// Throws `malformed`.
-  virtual void write(const encoded_payload& from, json_writer& to) const = 0;
+  /// Notes in `about` what the JSON does not say. Throws `malformed`.
+  virtual void write(const encoded_payload& from, json_writer& to,
+                     decoded_payload& about) const = 0;
 };
 
 } // namespace lance::client::schemas

@@ -103,7 +103,7 @@ FOREIGN = {
                    "actors/remote/s3_credentials.cpp",
                    "actors/node/ready_file.cpp", "actors/node/new_cluster_report.cpp",
                    "actors/doctor/report.cpp", "client/consumer/group_view.cpp",
-                   "client/net/token_source.cpp", "client/schemas/*.cpp"],
+                   "client/net/token_source.cpp", "client/schemas/*"],
     "re2/*": ["actors/auth/principal_rules.cpp",
               "actors/groups/topic_pattern.cpp", "actors/kafka/transaction_reports.cpp"],
     "toml++/*": ["config/load.cpp", "config/issuer_tables.hpp",

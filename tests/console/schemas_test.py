@@ -26,6 +26,9 @@ from tests.system.lib.waiting import wait_for
 SCHEMAS = pathlib.Path(__file__).resolve().parent / "schemas"
 NAMED = json.dumps({"type": "record", "name": "Named", "fields": [
     {"name": "name", "type": "string"}, {"name": "age", "type": "int"}]})
+EVENTS = [{"type": "record", "name": f"bank.{name}", "fields": [{"name": "cents", "type": "long"}]}
+          for name in ("Deposit", "Withdrawal")]
+ENVELOPE = json.dumps({"type": "record", "name": "Envelope", "fields": [{"name": "event", "type": EVENTS}]})
 os.environ["no_proxy"] = "*"
 
 
@@ -43,10 +46,17 @@ def compile_protos():
     folder = harness.temp_dir()
     subprocess.run([sys.executable, "-B", "-m", "grpc_tools.protoc", f"-I{SCHEMAS}",
                     f"--python_out={folder}", f"--descriptor_set_out={folder}/set",
-                    "--include_imports", "address.proto", "order.proto"],
+                    "--include_imports", "edition.proto", "address.proto", "order.proto"],
                    env=os.environ | {"PYTHONPATH": place}, check=True)
     sys.path[:0] = [place, folder]
     return folder
+
+
+def as_json(message):
+    from google.protobuf import json_format
+
+    return json_format.MessageToDict(message, preserving_proto_field_name=True,
+                                     always_print_fields_with_no_presence=True)
 
 
 def plain(value):
@@ -87,6 +97,16 @@ class WithRegistry(harness.Test):
     def write(self, topic, values, key=None):
         self.lnc("topic", "create", topic)
         KeyedTopic(self.broker, topic).write([(key, each) for each in values], 0)
+
+    def write_with_headers(self, topic, records):
+        """Each record is a value and a dictionary of headers."""
+        def encoded(data):
+            return base64.b64encode(data).decode()
+
+        lines = [json.dumps({"value_base64": encoded(value), "headers": [
+            {"name": name, "value_base64": encoded(each)} for name, each in headers.items()]}) + "\n"
+            for value, headers in records]
+        self.lnc("produce", "-t", topic, "--from-json", stdin="".join(lines).encode())
 
     def page_of(self, topic, condition, **query):
         """Returns the first whole page that meets the condition. A slow machine ends pages early."""
@@ -166,8 +186,19 @@ class Serializers(WithRegistry):
         messages.append(order.FromString(messages[1].SerializeToString() + more))
         text = self.add_proto_text()
         self.write("t", values + [framed(text, each[5:]) for each in values])
-        self.assert_decoded("t", 2 * [json_format.MessageToDict(each, preserving_proto_field_name=True)
-                                      for each in messages])
+        self.assert_decoded("t", 2 * [as_json(each) for each in messages])
+        self.assertEqual([each["value_type"] for each in self.consume("t", "--json").json_lines()],
+                         2 * [each.DESCRIPTOR.full_name for each in messages])
+
+    def test_protobuf_with_the_features_of_an_edition(self):
+        from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
+
+        reading = importlib.import_module("edition_pb2").Reading
+        messages = [reading(), reading(count=1, level=0, previous=reading())]
+        values = [ProtobufSerializer(reading, self.client, self.conf)(each, self.context) for each in messages]
+        text = self.registry.add("edition", (SCHEMAS / "edition.proto").read_text(), "PROTOBUF")
+        self.write("t", values + [framed(text, each[5:]) for each in values])
+        self.assert_decoded("t", 2 * [as_json(each) for each in messages])
 
     def test_json_schema_with_its_id_in_the_payload_and_in_a_header(self):
         from confluent_kafka.schema_registry import header_schema_id_serializer
@@ -177,10 +208,7 @@ class Serializers(WithRegistry):
         self.write("t", [JSONSerializer(schema, self.client, conf=self.conf)(value, self.context)])
         conf = self.conf | {"schema.id.serializer": header_schema_id_serializer}
         body = JSONSerializer(schema, self.client, conf=conf)(value, self.context)
-        ((name, header),) = self.context.headers
-        line = {"value": body.decode(),
-                "headers": [{"name": name, "value_base64": base64.b64encode(header).decode()}]}
-        self.lnc("produce", "-t", "t", "--from-json", stdin=json.dumps(line).encode() + b"\n")
+        self.write_with_headers("t", [(body, dict(self.context.headers))])
         self.assert_decoded("t", [value, value])
 
 
@@ -236,7 +264,51 @@ class Registry(WithRegistry):
         periods = 1 + (time.monotonic() - began) // 10
         self.assertEqual([each["value_decoded"]["name"] for each in outcome.json_lines()], 500 * ["n"])
         self.assertIn("taken as they are: 500;", outcome.errors)
-        self.assertLessEqual(len(self.registry.asked), 1 + 21 * periods)
+        self.assertLessEqual(len(self.registry.asked), 4 + 42 * periods)
+
+    def test_binary_values_that_look_like_ids_do_not_flood_the_registry(self):
+        self.begin()
+        self.write("t", [framed({"id": number}, b"") for number in range(1, 501)])
+        began = time.monotonic()
+        self.assertEqual(len(self.consume("t", "--json", code=1).lines()), 500)
+        self.assertLessEqual(len(self.registry.asked), 42 * (1 + (time.monotonic() - began) // 10))
+
+    def test_searches_find_the_default_values_of_proto3(self):
+        self.begin()
+        schema = self.registry.add("t-value", """syntax = "proto3"; enum State { NEW = 0; SENT = 1; }
+            message Order { bool paid = 1; State state = 2; int32 count = 3; }""", "PROTOBUF")
+        self.write("t", [framed(schema, b"\0"), framed(schema, b"\0\x08\1\x10\1\x18\7")])
+        for text in ('"paid":false', '"state":"NEW"', '"count":0'):
+            self.assertEqual(self.consume("t", "--contains", text).json_lines(),
+                             [{"paid": False, "state": "NEW", "count": 0}])
+            page = self.page_of("t", lambda page: "undecoded" not in page, contains=text)
+            self.assertEqual([each["record"] for each in page["records"]], [0])
+
+    def test_types_and_warnings_stand_beside_the_value(self):
+        self.begin()
+        add = self.registry.add
+        union, inside = add("union", json.dumps(EVENTS)), add("inside", ENVELOPE)
+        self.write("t", [framed(union, b"\0\x0a"), framed(union, b"\2\x0a"), framed(inside, b"\2\x0a"),
+                         framed(add("a", "message A { int32 n = 1; }", "PROTOBUF"), b"\0\x08\1\x10\1"),
+                         framed(add("people", NAMED), b"\4Z\xfc\2")])
+        expected = [({"cents": 5}, {"type": "bank.Deposit"}), ({"cents": 5}, {"type": "bank.Withdrawal"}),
+                    ({"event": {"cents": 5}}, {"type": "Envelope", "branches": {"/event": "bank.Withdrawal"}}),
+                    ({"n": 1}, {"type": "A", "unknown_fields": 1,
+                                "warning": "1 field does not fit the schema, and is left out"}),
+                    ({"name": "Z\ufffd", "age": 1}, {"type": "Named", "warning":
+                     "a string is not UTF-8, and has U+FFFD in place of the invalid bytes"})]
+        names = ("type", "branches", "unknown_fields", "warning")
+        self.assert_decoded("t", [value for value, _ in expected])
+        outcome = self.consume("t", "--json")
+        self.assertIn("record 3: warning for the value with schema 3: 1 field", outcome.errors)
+        self.assertIn("decoded with a warning: 2", outcome.errors)
+        for (_, about), line, record in zip(expected, outcome.json_lines(), self.page_of("t", bool)["records"],
+                                            strict=True):
+            self.assertEqual({name: line[f"value_{name}"] for name in names if f"value_{name}" in line}, about)
+            self.assertEqual({name: each for name, each in record["value"]["schema"].items() if name in names},
+                             about)
+        self.assertEqual(self.page_of("t", bool, contains="absent")["warned"]["records"], 2)
+        self.lnc("produce", "-t", "copy", "--from-json", "--ignore-unknown", stdin=outcome.text.encode())
 
     def test_a_registry_that_hangs_delays_no_page_and_is_named(self):
         self.begin()
@@ -300,6 +372,96 @@ class Registry(WithRegistry):
         self.page_of("t", lambda page: "json" in page["records"][0]["value"])
 
 
+class Contexts(WithRegistry):
+    """The default context and the context .eu both have the ids 1 and 2."""
+
+    def setUp(self):
+        self.begin()
+        for context, field, subject in (("", "age", "people-value"), (":.eu:", "cents", "payments-value")):
+            self.registry.add(f"{context}part", json.dumps(
+                {"type": "record", "name": "Part", "fields": [{"name": field, "type": "int"}]}))
+            self.registry.add(context + subject, f'["Part", "{"int" if context else "long"}"]', "AVRO",
+                              [{"subject": "part", "version": 1}])
+
+    def line_of(self, topic, number=2, body=b"\0\x0e"):
+        self.write(topic, [framed({"id": number}, body)])
+        return self.consume(topic, "--json").json_lines()[0]
+
+    def test_the_subject_of_the_topic_selects_the_schema_and_its_references(self):
+        for topic, value in (("people", {"age": 7}), ("payments", {"cents": 7})):
+            self.assertNotIn("value_warning", self.line_of(topic))
+            self.assert_decoded(topic, [value])
+
+    def test_an_id_that_can_mean_two_schemas_has_a_warning_until_the_url_names_a_context(self):
+        self.assertIn("a schema of context .eu", self.line_of("other")["value_warning"])
+        self.registry.url += "/contexts/.eu"
+        line = self.consume("other", "--json").json_lines()[0]
+        self.assertEqual((line["value_decoded"], line.get("value_warning")), ({"cents": 7}, None))
+
+    def test_one_subject_in_two_contexts_has_a_warning_only_if_its_schemas_differ(self):
+        for context, second in (("", '"int"'), (":.eu:", '"long"')):
+            self.registry.add(f"{context}linked-value", '"int"')
+            self.registry.add(f"{context}staged-value", second)
+        self.assertNotIn("value_warning", self.line_of("linked", 3, b"\2"))
+        self.assertIn("a schema of context .eu", self.line_of("staged", 4, b"\2")["value_warning"])
+
+
+class Apicurio(WithRegistry):
+    @staticmethod
+    def avro_headers(number, name="globalId", encoding=b"BINARY"):
+        return {f"apicurio.value.{name}": struct.pack(">q", number), "apicurio.value.encoding": encoding}
+
+    def test_ids_in_headers(self):
+        self.begin()
+        add = self.registry.add
+        # The value begins with a zero byte, as Debezium's inserts do.
+        add("change", json.dumps({"type": "record", "name": "Change", "fields": [
+            {"name": "before", "type": ["null", "Named"]}, {"name": "after", "type": "Named"}]}),
+            "AVRO", [add("row", NAMED)])
+        add("proto", "message A { int32 a = 1; } message B { int32 b = 1; }", "PROTOBUF")
+        add("json", '{"type": "object"}', "JSON")
+        insert, change = b"\0\x08Oslo\2", {"before": None, "after": {"name": "Oslo", "age": 1}}
+        proto = {"apicurio.value.globalId": struct.pack(">q", 103), "apicurio.protobuf.type": b"B"}
+        self.write_with_headers("t", [
+            (insert, self.avro_headers(102)), (insert, self.avro_headers(2, "contentId")),
+            (b'{"name": "a", "age": 1}', self.avro_headers(101, encoding=b"JSON")),
+            (b"\x08\7", proto), (b"\3\n\1B\x08\7", proto),
+            (b'{"a": 1}', {"apicurio.value.globalId": struct.pack(">q", 104)})])
+        self.assert_decoded("t", [change, change, {"name": "a", "age": 1}, {"b": 7}, {"b": 7}, {"a": 1}])
+        self.assertEqual([each for each in self.registry.asked if "ccompat" in each], [])
+
+    def test_a_copied_header_does_not_hide_the_id_in_the_payload(self):
+        self.begin()
+        self.write_with_headers("t", [(named(self.registry.add("people", NAMED), "n", 1), self.avro_headers(7))])
+        self.assert_decoded("t", [{"name": "n", "age": 1}])
+
+    def test_another_registry_is_not_asked_for_an_id_of_apicurio(self):
+        self.begin()
+        self.write_with_headers("t", [(b"\2", self.avro_headers(1))])
+        self.registry.url = self.registry.url.removesuffix("/apis/ccompat/v7")
+        self.assertIn("header of Apicurio's serializers", self.consume("t", code=1).errors)
+        self.assertEqual(self.registry.asked, [])
+
+
+class Sending(WithRegistry):
+    def warnings(self, topic, **record):
+        answer = self.api.post("topic/send", topic=topic, dry_run=True, **record)
+        return " ".join(each for each in answer["warnings"] if "schema" in each)
+
+    def test_the_preview_warns_of_text_in_a_topic_with_a_schema(self):
+        self.begin(settings={})
+        self.write("t", [framed({"id": 7}, b"")], framed({"id": 8}, b""))
+        self.assertEqual(self.api.post("topic/send", topic="t", value="{}")["record"], 1)
+        wait_for(lambda: self.warnings("t", value="{}"),
+                 lambda text: "values of this topic name a schema (id 7)" in text and "keys" not in text)
+        wait_for(lambda: self.warnings("t", key="k", tombstone=True),
+                 lambda text: "keys of this topic name a schema (id 8)" in text and "values" not in text)
+        self.write("plain", [b"text"])
+        self.lnc("topic", "create", "empty")
+        for topic in ("plain", "empty"):
+            wait_for(lambda topic=topic: self.warnings(topic, value="{}") == "")
+
+
 class Page(browser.Test, WithRegistry):
     def test_the_page_shows_json_as_text_or_says_why_it_cannot(self):
         self.begin()
@@ -314,6 +476,20 @@ class Page(browser.Test, WithRegistry):
         self.expect("9, not decoded", "status 404")
         self.visit("records", name="t", contains='"age":7')
         self.expect("only their bytes were searched", "record:1")
+
+    def test_the_page_shows_types_and_warnings(self):
+        self.begin()
+        self.url = browser.url_of(self.broker)
+        add = self.registry.add
+        self.write("t", [framed(add("a", "message A {}", "PROTOBUF"), b"\0\x08\1"),
+                         framed(add("inside", ENVELOPE), b"\2\x0a")])
+        self.page_of("t", lambda page: all("json" in each["value"] for each in page["records"]))
+        self.visit("records", name="t")
+        self.expect('Withdrawal {"event"', "/event: bank.Withdrawal", "Warning A {}")
+        self.press("record:0")
+        self.expect("The value may be wrong or incomplete: 1 field does not fit")
+        self.visit("records", name="t", contains="absent")
+        self.expect("may have missed records")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 // An input is a letter for the type (A, P or J), a schema, a zero byte and a payload. With the
 // letter D the schema is a Protobuf descriptor, and its length in one byte replaces the zero byte.
+// With the letter H the schema is Protobuf's, and the payload is read as with Apicurio's headers.
 #include <algorithm>
 #include <string>
 
@@ -29,10 +30,17 @@ void one_input(byte_view input) {
   const auto parsed = client::schemas::schema::parse(type, {&text, 1});
   if (!parsed)
     return;
-  const auto json = (*parsed)->decode({parts.rest()}, 2 * KiB);
-  if (json)
-    LANCE_CHECK(nlohmann::json::accept(*json) && json->find('\n') == std::string::npos,
-                json->size());
+  using client::schemas::id_place;
+  const auto decoded = (*parsed)->decode(
+      {parts.rest(), letter == 'H' ? id_place::apicurio_header : id_place::payload}, 2 * KiB);
+  const auto& json = decoded.json;
+  LANCE_CHECK(json.empty() != decoded.error.empty(), json.size());
+  if (json.empty())
+    return;
+  LANCE_CHECK(nlohmann::json::accept(json) && json.find('\n') == std::string::npos, json.size());
+  LANCE_CHECK(decoded.branches.empty() || nlohmann::json::accept(decoded.branches), json.size());
+  LANCE_CHECK(client::valid_utf8(as_bytes(decoded.type)), decoded.type.size());
+  LANCE_CHECK(decoded.unknown_fields == 0 || !decoded.warning.empty(), decoded.unknown_fields);
 }
 
 } // namespace lance::fuzz

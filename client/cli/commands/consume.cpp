@@ -418,12 +418,23 @@ void append_decoded_members(std::string& to, std::string_view name,
   if (!decoded)
     return;
   to.resize(to.size() - 2);
-  to.append(",\"").append(name).append("_schema_id\":");
-  append_json_string(to, decoded->schema_id);
-  to.append(",\"").append(name).append(decoded->json.empty() ? "_error\":" : "_decoded\":");
+  const auto member = [&](std::string_view suffix) -> std::string& {
+    return to.append(",\"").append(name).append(suffix).append("\":");
+  };
+  append_json_string(member("_schema_id"), decoded->schema_id);
+  if (!decoded->type.empty())
+    append_json_string(member("_type"), decoded->type);
+  if (!decoded->branches.empty())
+    member("_branches") += decoded->branches;
+  if (decoded->unknown_fields > 0)
+    member("_unknown_fields") += std::to_string(decoded->unknown_fields);
+  if (!decoded->warning.empty())
+    append_json_string(member("_warning"), decoded->warning);
   if (decoded->json.empty())
-    append_json_string(to, decoded->error);
-  to.append(decoded->json).append("}\n");
+    append_json_string(member("_error"), decoded->error);
+  else
+    member("_decoded") += decoded->json;
+  to += "}\n";
 }
 
 } // namespace
@@ -454,7 +465,7 @@ exit_code with_decoder(context& shared, consume_options options,
     return shared.wrong_usage("--registry " + std::string{runtime::base_url_rule});
   if (registry.user.empty() != registry.password_file.empty())
     return shared.wrong_usage("--registry-user and --registry-password-file need each other");
-  consume_decoder decoder{shared, registry,
+  consume_decoder decoder{shared, registry, options.topic,
                           shared.json || options.format || !options.filter.takes_all()};
   options.decoder = &decoder;
   return decoder.finish(print(options));

@@ -45,7 +45,8 @@ public class Records {
       files.add(FileDescriptor.buildFrom(each, files.toArray(new FileDescriptor[0])));
     var type = files.get(files.size() - 1).findMessageTypeByName("Order");
     var types = JsonFormat.TypeRegistry.newBuilder().add(type).build();
-    var printer = JsonFormat.printer().usingTypeRegistry(types).preservingProtoFieldNames();
+    var printer = JsonFormat.printer().usingTypeRegistry(types).preservingProtoFieldNames()
+        .alwaysPrintFieldsWithNoPresence();
     for (var sample : JSON.readTree(new File(folder, "orders.json"))) {
       var builder = DynamicMessage.newBuilder(type);
       JsonFormat.parser().usingTypeRegistry(types).merge(sample.toString(), builder);

@@ -2,8 +2,8 @@
 
 /**
  * @typedef {{bytes: number, text?: string, base64?: string, truncated?: boolean, hidden?: boolean,
- *   schema?: {id: string, format?: string, error?: string}, json?: string,
- *   json_truncated?: boolean}} Payload
+ *   schema?: {id: string, format?: string, error?: string, type?: string, warning?: string,
+ *   branches?: Record<string, string>}, json?: string, json_truncated?: boolean}} Payload
  */
 
 const HEX_ROW_BYTES = 8; // Longer rows fit neither beside the list of records nor on a phone.

@@ -11,7 +11,8 @@ import { pauseAfter } from "./poll.js";
  * @typedef {{records: LogRecord[], order: string, more: boolean, cursor: string,
  *   live_cursor: string, scanned: Amount, remaining: Amount, uncommitted_records: Integer,
  *   unavailable: {partition: number, reason: string}[], command: string | null,
- *   refresh_ms: number, undecoded?: {records: number, reason: string}}} RecordPage
+ *   refresh_ms: number, undecoded?: {records: number, reason: string},
+ *   warned?: {records: number, reason: string}}} RecordPage
  */
 
 export const KEPT_RECORDS = 500;
@@ -31,6 +32,8 @@ export class RecordReader {
   scanned = { records: 0, bytes: 0 };
   /** The text says why the search could not decode a record. */
   undecoded = "";
+  /** The text is the warning of a decoded record that the search has passed over. */
+  warned = "";
   busy = false;
   live = false;
   /** The flag says that the list has lost records at one end, to stay within KEPT_RECORDS. */
@@ -72,8 +75,10 @@ export class RecordReader {
       this.scanned = { records: 0, bytes: 0 };
       this.trimmed = false;
       this.undecoded = "";
+      this.warned = "";
     }
     this.undecoded = data.undecoded?.reason ?? this.undecoded;
+    this.warned = data.warned?.reason ?? this.warned;
     this.scanned.records += Number(data.scanned.records);
     this.scanned.bytes += Number(data.scanned.bytes);
     return data;

@@ -72,13 +72,33 @@ function schemaText(payload) {
 }
 
 /**
+ * Names the type of a decoded key or value, and the selected types of its unions.
+ * @param {Payload | null} payload
+ */
+function typeText(payload) {
+  const { type, branches = {} } = payload?.schema ?? {};
+  const lines = Object.entries(branches).map(([pointer, name]) => `${pointer}: ${name}`);
+  if (type) lines.unshift(type);
+  return lines.length > 0 && lines.map((line) => h("div", {}, h("code", {}, visible(line))));
+}
+
+/** @param {string} part @param {Payload | null} payload */
+function decodingWarning(part, payload) {
+  const warning = payload?.schema?.warning;
+  return warning && notice("warn", `The ${part} may be wrong or incomplete: ${visible(warning)}.`);
+}
+
+/**
  * Shows the start of a key or value in a list.
  * @param {Payload} payload
  */
 export function preview(payload) {
   const { schema, json } = payload;
+  const type = Object.values(schema?.branches ?? {})[0] ?? schema?.type;
   return [
     schema && json === undefined && h("em.muted", {}, `schema ${schema.id} `),
+    schema?.warning && h("strong", { title: schema.warning }, "Warning "),
+    type && h("em.muted", {}, `${visible(type.slice(type.lastIndexOf(".") + 1))} `),
     asLine(payload),
   ];
 }
@@ -140,6 +160,7 @@ export function recordView(topic, listed) {
         Time: instant(record.time_ms),
         Key: payloadOr(key, "none", line),
         "Key schema": schemaText(key),
+        "Key type": typeText(key),
         Headers: record.header_count > 0 && [
           headers.map((each) =>
             h(
@@ -154,8 +175,11 @@ export function recordView(topic, listed) {
         ],
         Value: payloadOr(value, "tombstone", (payload) => bytes(payload.bytes)),
         "Value schema": schemaText(value),
+        "Value type": typeText(value),
       }),
     ),
+    decodingWarning("key", key),
+    decodingWarning("value", value),
     value &&
       value.bytes > 0 &&
       !value.hidden && [

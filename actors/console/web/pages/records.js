@@ -138,7 +138,7 @@ function progress(view, page, query) {
 
 /** @param {RecordReader} reader @param {RecordPage} page */
 function remarks(reader, { unavailable, uncommitted_records }) {
-  const { failure, trimmed, live, outrun, undecoded } = reader;
+  const { failure, trimmed, live, outrun, undecoded, warned } = reader;
   return [
     failure && notice("bad", failure.message),
     undecoded &&
@@ -146,6 +146,11 @@ function remarks(reader, { unavailable, uncommitted_records }) {
         "warn",
         "Some records could not be decoded, so only their bytes were searched. " +
           `One has a ${undecoded}`,
+      ),
+    warned &&
+      notice(
+        "warn",
+        `The search may have missed records that were decoded with a warning. One has a ${warned}`,
       ),
     unavailable.length > 0 &&
       notice(
