@@ -61,11 +61,13 @@ class authorizer {
   [[nodiscard]] std::int32_t operations_on(wire::acl_resource resource,
                                            std::string_view name = {}) const noexcept;
 
-  /// Tells whether this node has a DENY of Write on the topic for every client, or checks no ACLs.
+  [[nodiscard]] bool checks_acls() const noexcept {
+    return book_.enabled && !book_.allows_everything();
+  }
+  /// Tells whether this node has a DENY of Write on the topic for every client.
   [[nodiscard]] bool knows_fence(std::string_view topic) const noexcept {
-    return !book_.enabled || book_.allows_everything() ||
-           book_.acls.judge({}, wire::acl_operation::write, wire::acl_resource::topic, topic) ==
-               cluster::acl_verdict::denied;
+    return book_.acls.judge({}, wire::acl_operation::write, wire::acl_resource::topic, topic) ==
+           cluster::acl_verdict::denied;
   }
 
   /// Tells whether the tokens, rules and ACLs of the cluster are known.

@@ -208,11 +208,13 @@ task<describe_acls_response> handle_describe_acls(request_context& node,
     // answer concludes that this node refuses writes, so the node first has to apply the fence
     // itself.
     if (is_mirror_fence(each)) {
-      const bool applied = co_await node.wait_for_fence(each.name);
-      if (!applied) {
+      const auto error = co_await node.wait_for_fence(each.name);
+      if (error != error_code::none) {
         response.resources.clear();
-        response.error_code = number_of(error_code::request_timed_out);
-        response.error_message = "this node has not applied the latest ACLs yet; try again";
+        response.error_code = number_of(error);
+        response.error_message = error == error_code::security_disabled
+                                     ? "this node has no authorizer, unlike the controller"
+                                     : "this node has not applied the latest ACLs yet; try again";
         co_return response;
       }
     }

@@ -30,13 +30,15 @@ task<std::optional<std::vector<std::byte>>> session::respond() {
   co_return response;
 }
 
-task<bool> session::wait_for_fence(std::string_view topic) {
+task<error_code> session::wait_for_fence(std::string_view topic) {
+  if (!rights().checks_acls())
+    co_return error_code::security_disabled;
   while (!rights().knows_fence(topic)) {
     if (connection_.now_ns() >= connection_.request_ns() + acls_wait_ns / 2)
-      co_return false;
+      co_return error_code::request_timed_out;
     co_await wait_until(connection_.now_ns() + 20 * ms_in_ns);
   }
-  co_return true;
+  co_return error_code::none;
 }
 
 error_code session::topic_refusal(std::string_view topic) {

@@ -128,9 +128,9 @@ class request_context {
   [[nodiscard]] virtual task<> wait_for_formats() = 0;
   /// Pauses between two attempts of a command.
   [[nodiscard]] virtual task<> wait_before_retry() = 0;
-  /// Waits a few seconds at most until this node applies a DENY of Write for `User:*` on the topic,
-  /// and returns whether it does.
-  [[nodiscard]] virtual task<bool> wait_for_fence(std::string_view topic) = 0;
+  /// Waits a few seconds at most until this node applies a DENY of Write for `User:*` on the topic.
+  /// Errors: request_timed_out; security_disabled, if this node checks no ACLs.
+  [[nodiscard]] virtual task<wire::kafka::error_code> wait_for_fence(std::string_view topic) = 0;
   /// The two steps of SASL change the state of the connection, so the session carries them out.
   [[nodiscard]] virtual task<wire::kafka::sasl_handshake_response>
   choose_mechanism(const wire::kafka::sasl_handshake_request& request) = 0;

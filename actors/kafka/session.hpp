@@ -108,7 +108,7 @@ class session final : public client_protocol, private request_context, private c
   std::uint64_t random() override { return tools_->random(); }
   task<> wait_for_formats() override;
   task<> wait_before_retry() override;
-  task<bool> wait_for_fence(std::string_view topic) override;
+  task<wire::kafka::error_code> wait_for_fence(std::string_view topic) override;
   task<wire::kafka::sasl_handshake_response>
   choose_mechanism(const wire::kafka::sasl_handshake_request& request) override;
   task<wire::kafka::sasl_authenticate_response>

@@ -107,6 +107,9 @@ class kafka_source final : public cluster::mirror::source_cluster {
                                                                bool stable) override {
     return coordinators_.group_offsets(names, stable);
   }
+  call_results<wire::group_config> group_configs(std::span<const std::string> names) override {
+    return read_group_configs(session_, names);
+  }
   call_result<> commit(std::span<const wire::mirror_offset> committed) override {
     return coordinators_.commit(committed);
   }

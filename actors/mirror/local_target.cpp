@@ -12,6 +12,7 @@
 #include "actors/mirror/local_target_updates.hpp"
 #include "client/admin/groups.hpp"
 #include "client/admin/mirrors.hpp"
+#include "wire/byte_layout.hpp"
 #include "wire/fetch_partitions.hpp"
 #include "wire/kafka/codec.hpp"
 #include "wire/kafka/lwp_records.hpp"
@@ -26,8 +27,9 @@ tl::unexpected<wire::mirror_error> target_failure(const client::failure& why) {
                                            wire::mirror_text(client::to_text(why))}};
 }
 
-client::outcome<byte_view> payload_of_reply(const client::reply_frame& reply) {
-  if (reply.is(wire::command::topic_response))
+client::outcome<byte_view> payload_of_reply(const client::reply_frame& reply,
+                                            wire::command expected) {
+  if (reply.is(expected))
     return reply.payload;
   if (reply.is(wire::command::error_response))
     return tl::unexpected{client::failure_of_reply(reply.payload, "this node")};
@@ -142,14 +144,14 @@ client::outcome<byte_view> local_target::call(wire::command code, byte_view payl
   const auto reply = connection_->call(wire::control_header(code), payload,
                                        client::deadline::after(options_.request_timeout));
   if (reply)
-    return payload_of_reply(*reply);
+    return payload_of_reply(*reply, wire::command::topic_response);
   connection_.reset();
   return tl::unexpected{reply.error()};
 }
 
 void local_target::call_all(wire::command code, std::size_t count,
                             const std::function<std::vector<std::byte>(std::size_t)>& payload_of,
-                            const reply_taker& take) {
+                            const reply_taker& take, wire::command expected) {
   // This many small requests fit into the socket buffer, so post() cannot deadlock with receive().
   constexpr std::size_t in_flight_max = 128;
   auto ready = count == 0 ? client::outcome<>{} : connect();
@@ -160,7 +162,7 @@ void local_target::call_all(wire::command code, std::size_t count,
     if (posted < count && posted - taken < in_flight_max) {
       ready = connection_->post(wire::control_header(code), payload_of(posted++), until);
     } else if (const auto reply = connection_->receive(until)) {
-      take(taken++, payload_of_reply(*reply));
+      take(taken++, payload_of_reply(*reply, expected));
     } else {
       ready = tl::unexpected{reply.error()};
     }
@@ -454,6 +456,34 @@ local_target::offsets_of_groups(std::span<const std::string> groups,
     offsets.push_back({group, each.topic, each.partition, *record, each.metadata});
   }
   return offsets;
+}
+
+cluster::mirror::call_results<wire::group_config>
+local_target::group_configs(std::span<const std::string> groups) {
+  // If `__groups` has no logs yet, no group has settings.
+  cluster::mirror::call_results<wire::group_config> configs(groups.size());
+  call_all(
+      wire::command::get_group_config, view_.duties()->group_logs.empty() ? 0 : groups.size(),
+      [&](std::size_t at) { return wire::encode_group_name(groups[at]); },
+      [&](std::size_t at, const client::outcome<byte_view>& answer) {
+        if (!answer)
+          configs[at] = target_failure(answer.error());
+        else if (const auto reply = wire::from_bytes<wire::group_config_reply>(*answer))
+          configs[at] = reply->own;
+        else
+          configs[at] = target_failure(
+              client::refuse(errc::bad_frame, "the reply cannot be decoded").value());
+      },
+      wire::command::group_reply);
+  return configs;
+}
+
+cluster::mirror::call_result<> local_target::set_group_config(const std::string& group,
+                                                              const wire::group_config& config) {
+  const auto payload = wire::to_bytes(wire::set_group_config_request{group, config});
+  if (const auto answer = call(wire::command::set_group_config, payload); !answer)
+    return target_failure(answer.error());
+  return {};
 }
 
 cluster::mirror::call_result<>

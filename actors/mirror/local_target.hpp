@@ -61,6 +61,10 @@ class local_target final : public cluster::mirror::target_cluster {
   cluster::mirror::call_result<std::vector<wire::mirror_offset>>
   offsets_of_groups(std::span<const std::string> groups,
                     std::span<const std::string> topics) override;
+  cluster::mirror::call_results<wire::group_config>
+  group_configs(std::span<const std::string> groups) override;
+  cluster::mirror::call_result<> set_group_config(const std::string& group,
+                                                  const wire::group_config& config) override;
   cluster::mirror::call_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) override;
 
@@ -79,7 +83,7 @@ class local_target final : public cluster::mirror::target_cluster {
   /// order of the requests.
   void call_all(wire::command code, std::size_t count,
                 const std::function<std::vector<std::byte>(std::size_t)>& payload_of,
-                const reply_taker& take);
+                const reply_taker& take, wire::command expected = wire::command::topic_response);
   /// The response lives until the next call.
   [[nodiscard]] client::outcome<byte_view> call(wire::command code, byte_view payload);
   [[nodiscard]] client::outcome<> connect();

@@ -30,6 +30,10 @@ read_acls(session& source, const wire::acl_filter& filter, std::int32_t broker);
 [[nodiscard]] call_result<> send_create_acls(session& source, std::span<const wire::acl> acls);
 [[nodiscard]] call_result<> send_delete_acls(session& source, std::span<const wire::acl> acls);
 
+// This call is in source_group_configs.cpp.
+[[nodiscard]] call_results<wire::group_config>
+read_group_configs(session& source, std::span<const std::string> groups);
+
 /// The calls for groups and transactional ids go to their coordinators.
 class coordinators {
  public:

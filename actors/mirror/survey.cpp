@@ -204,6 +204,10 @@ class surveyor {
                           "a right for the link's user, would be the first one");
       remark("fence", first_acl_advice(open.size() == 1 ? open.front() : "TOPIC", usual));
     }
+    const bool follows_kafka = is_lance && has_kafka_authorizer();
+    if (follows_kafka)
+      remark("fence", "the fence of a cut-over does not stop the source's auth.super_users. Move "
+                      "or stop their producers first");
     if (!link_.acls && !acls->empty())
       remark("acls", "the source has ACLs, which only --acls copies");
     if (!link_.acls)
@@ -211,7 +215,7 @@ class surveyor {
     if (!is_lance)
       remark("acls", "Kafka shows neither its super.users nor a provider's roles. Their clients "
                      "have no rights here until lnc acl allow gives them some");
-    if (is_lance && has_kafka_authorizer())
+    if (follows_kafka)
       remark("acls", "the source has auth.authorizer = \"kafka\", which no link copies. Set it, "
                      "auth.super_users and auth.allow_if_no_acl here as at the source");
     if (is_lance ? acls->empty() : usual != default_access::denied)

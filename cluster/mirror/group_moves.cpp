@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/mirror/group_offsets.hpp"
+#include "cluster/mirror/group_settings.hpp"
 #include "cluster/mirror/return_reading.hpp"
 #include "cluster/mirror/takeover_source.hpp"
 #include "runtime/shell_word.hpp"
@@ -52,6 +53,12 @@ call_result<> group_release_with_offsets(const wire::mirror_link& link,
   }
   if (changes.empty())
     return {};
+  std::vector<std::string> names;
+  for (const auto& each : changes)
+    if (wire::valid_group_name(each.group))
+      names.push_back(each.group);
+  // A group moves also without its newest settings. Status has named a lasting cause before.
+  (void)copy_group_settings(link.name, names, source, target);
   const auto tables = target.tables();
   auto fitted = fit_group_offsets(link, *tables, source, target, offsets);
   for (std::size_t at = 0; at < changes.size(); ++at) {

@@ -27,6 +27,8 @@ struct group_progress {
   std::uint64_t absent_ns = 0;
   std::int64_t copied_ms = 0;
   wire::mirror_group_status remark{};
+  std::uint64_t settings_due_ns = 0;
+  std::string settings_failure{}; ///< Why the last copy of the group's settings has failed.
 
   void observe(const fitted_group& group, bool members, std::uint64_t now_ns) noexcept;
   /// Records that the offsets could not be read, so they may have changed.

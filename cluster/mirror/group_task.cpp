@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cluster/mirror/group_progress.hpp"
+#include "cluster/mirror/group_settings.hpp"
 #include "cluster/mirror/takeover_source.hpp"
 #include "runtime/check.hpp"
 #include "runtime/formats.hpp"
@@ -35,6 +36,15 @@ constexpr std::uint64_t lag_remark_ns = 10 * s_in_ns;
 /// names that group.
 constexpr std::uint64_t new_topic_timeout_ns = 60 * s_in_ns;
 constexpr std::size_t group_notes_max = 20;
+/// The settings of so many groups are read for each slice, so that they do not delay the offsets.
+constexpr std::size_t group_settings_in_slice_max = 200;
+
+// Kafka logs each denied request, so the link rarely repeats one.
+std::uint64_t group_settings_pause_ns(const call_result<>& copied) noexcept {
+  if (copied)
+    return 30 * s_in_ns;
+  return (copied.error().cause == wire::mirror_cause::not_authorized ? 600 : 5) * s_in_ns;
+}
 
 struct group_round {
   std::vector<std::string> names{}; ///< The names ascend.
@@ -61,6 +71,8 @@ struct group_task::state {
        const std::vector<wire::mirror_offset>& at_source);
   void add_removals(group_progress& progress, fitted_group& group,
                     const std::vector<wire::mirror_offset>& at_source);
+  void copy_settings(std::vector<std::string> due,
+                     std::span<const wire::mirror_group_change> changes);
   void send(std::vector<wire::mirror_group_change> changes, std::int64_t read_ms);
   void release_without_source(const std::vector<std::string>& wanted);
   void note(const std::string& subject, const wire::mirror_error& error);
@@ -210,6 +222,7 @@ void group_task::state::copy(const wire::mirror_link& settings,
   auto fitted = fit_group_offsets(settings, *target.tables(), source, target, offsets);
   const auto stage = tables->table.stage_of(link);
   std::vector<wire::mirror_group_change> changes;
+  std::vector<std::string> due;
   for (std::size_t at = 0; at < known.size(); ++at) {
     const auto& name = names[known[at]];
     auto& progress = groups[name];
@@ -226,14 +239,37 @@ void group_task::state::copy(const wire::mirror_link& settings,
           return tables->topics.contains(topic) && tables->table.find_topic(topic)->is_fetched();
         }))
       repeat_round();
+    if (!progress.own && target.steady_ns() >= progress.settings_due_ns)
+      due.push_back(name);
     progress.observe(fitted[at], *members[known[at]] > 0, target.steady_ns());
     if (auto change = plan(name, std::move(fitted[at]), stage, offsets[at]))
       changes.push_back(*std::move(change));
     else
       progress.copied_ms = read_ms;
   }
+  copy_settings(std::move(due), changes);
   if (!changes.empty())
     send(std::move(changes), read_ms);
+}
+
+// Copies the settings of the groups that have waited longest, and a last time those of each group
+// that is about to be released. A failure delays neither the offsets nor a release.
+void group_task::state::copy_settings(std::vector<std::string> due,
+                                      std::span<const wire::mirror_group_change> changes) {
+  std::ranges::stable_sort(
+      due, {}, [this](const std::string& name) { return groups[name].settings_due_ns; });
+  due.resize(std::min(due.size(), group_settings_in_slice_max));
+  for (const auto& each : changes)
+    if (each.verb == wire::mirror_group_verb::release)
+      due.push_back(each.group);
+  std::ranges::sort(due);
+  due.erase(std::unique(due.begin(), due.end()), due.end());
+  const auto copied = copy_group_settings(link, due, source, target);
+  for (std::size_t at = 0; at < due.size(); ++at) {
+    auto& progress = groups[due[at]];
+    progress.settings_due_ns = target.steady_ns() + group_settings_pause_ns(copied[at]);
+    progress.settings_failure = copied[at] ? std::string{} : copied[at].error().detail;
+  }
 }
 
 // Adds the removal of offsets that the source has deleted. If the source has lost the whole topic,
@@ -441,8 +477,10 @@ std::uint64_t group_task::step() {
 
 void group_task::refresh() noexcept {
   state_->overlooked_due_ns = 0;
-  for (auto& [name, progress] : state_->groups)
+  for (auto& [name, progress] : state_->groups) {
     progress.sent_sum.reset();
+    progress.settings_due_ns = 0;
+  }
 }
 
 void group_task::describe(wire::mirror_link_facts& facts) const {
@@ -464,6 +502,19 @@ void group_task::describe(wire::mirror_link_facts& facts) const {
   }
   for (const auto& each : state_->notes)
     add(facts.notes, each);
+  const auto lacks_settings = [](const auto& each) {
+    return !each.second.own && !each.second.settings_failure.empty();
+  };
+  if (const auto first = std::ranges::find_if(state_->groups, lacks_settings);
+      first != state_->groups.end()) {
+    const auto others = std::ranges::count_if(state_->groups, lacks_settings) - 1;
+    const auto detail =
+        "its settings" +
+        (others > 0 ? ", and those of " + std::to_string(others) + " more groups," : "") +
+        " are not copied: " + first->second.settings_failure;
+    add(facts.notes, wire::mirror_note{wire::mirror_text("group " + first->first),
+                                       {.detail = wire::mirror_text(detail)}});
+  }
 }
 
 wire::mirror_group_list group_task::list() const {

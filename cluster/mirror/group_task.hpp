@@ -1,6 +1,6 @@
-// The task copies the offsets of the consumer groups of a link each second, and makes a group own
-// when a client waits for it here and the group has ended at the source. The task runs on the
-// leader of `__meta`.
+// The task copies the offsets of the consumer groups of a link each second, and their settings
+// every 30 s. It makes a group own when a client waits for it here and the group has ended at the
+// source. The task runs on the leader of `__meta`.
 //
 // The class decides, and acts only through its source and its target, which outlive it. One thread
 // owns all three.

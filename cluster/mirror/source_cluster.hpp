@@ -18,6 +18,7 @@
 #include "runtime/result.hpp"
 #include "runtime/uuid.hpp"
 #include "wire/acl.hpp"
+#include "wire/group_config.hpp"
 #include "wire/mirror_rows.hpp"
 #include "wire/topic_settings.hpp"
 
@@ -193,6 +194,12 @@ class source_cluster {
   /// fails.
   [[nodiscard]] virtual call_results<std::vector<wire::mirror_offset>>
   group_offsets(std::span<const std::string> groups, bool stable) = 0;
+  /// Returns the settings that are set on each group. The list is empty if the source's version has
+  /// no settings of groups.
+  [[nodiscard]] virtual call_results<wire::group_config>
+  group_configs(std::span<const std::string> /*groups*/) {
+    return {};
+  }
   /// Sends OffsetCommit. All offsets belong to one consumer group, which must have no members.
   [[nodiscard]] virtual call_result<> commit(std::span<const wire::mirror_offset> offsets) = 0;
 };

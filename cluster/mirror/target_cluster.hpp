@@ -154,6 +154,18 @@ class target_cluster {
           *all, [&](const auto& each) { return !std::ranges::binary_search(groups, each.group); });
     return all;
   }
+  /// Returns the settings that are set on each group. This call and the next one need format
+  /// level 6.
+  [[nodiscard]] virtual call_results<wire::group_config>
+  group_configs(std::span<const std::string> groups) {
+    return call_results<wire::group_config>(groups.size());
+  }
+  /// Replaces all settings of a group.
+  [[nodiscard]] virtual call_result<> set_group_config(const std::string& /*group*/,
+                                                       const wire::group_config& /*config*/) {
+    return tl::unexpected{wire::mirror_error{wire::mirror_cause::local_failure,
+                                             "this target stores no settings of groups"}};
+  }
   /// Imports transactional ids, shortening long ones, and returns when all are stored.
   [[nodiscard]] virtual call_result<>
   import_transactions(std::span<const wire::imported_transaction> transactions) = 0;

@@ -17,6 +17,7 @@
 #include "client/cli/backup/backup_look.hpp"
 #include "client/cli/backup/backup_plan.hpp"
 #include "client/cli/backup/commit_watch.hpp"
+#include "client/cli/backup/group_configs.hpp"
 #include "client/cli/backup/log_ends.hpp"
 #include "client/cli/backup/parallel.hpp"
 #include "client/cli/backup/partition_saver.hpp"
@@ -208,6 +209,10 @@ class backup_command {
       else if (told.error().code != errc::unknown_member) // deleted meanwhile
         return broker_trouble(told.error());
     }
+    auto configured = describe_configured_names(shared_, admin_, *all);
+    if (!configured)
+      return broker_trouble(configured.error());
+    std::ranges::move(*configured, std::back_inserter(groups_));
     return {};
   }
 
@@ -562,6 +567,7 @@ class backup_command {
     for (const auto& group : groups_) {
       auto& to = state_.groups.emplace_back();
       to.name = group.name;
+      to.config = {group.consumer_session_timeout_ms, group.consumer_heartbeat_interval_ms};
       for (const auto& one : group.partitions) {
         const auto log = logs.find(one.log);
         if (!one.committed || log == logs.end())

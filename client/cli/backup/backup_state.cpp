@@ -161,7 +161,11 @@ const char* flaw_of(const wire::acl& entry) {
   return why_invalid(entry).empty() ? nullptr : "acl";
 }
 const char* flaw_of(const saved_group& group) {
-  return wire::valid_group_name(group.name) ? nullptr : "group";
+  const bool in_bounds = std::ranges::all_of(wire::known_group_settings, [&](const auto& each) {
+    const auto ms = group.config.*each.value;
+    return ms == 0 || (ms >= each.least && ms <= each.most);
+  });
+  return wire::valid_group_name(group.name) && in_bounds ? nullptr : "group";
 }
 
 // --- reading -----------------------------------------------------------------------------------

@@ -19,6 +19,7 @@
 #include "wire/access_commands.hpp"
 #include "wire/batch_commands.hpp"
 #include "wire/control_json.hpp"
+#include "wire/group_config.hpp"
 #include "wire/tee_commands.hpp"
 
 namespace lance::client::cli {
@@ -134,9 +135,12 @@ struct saved_position {
 struct saved_group {
   std::string name{};
   std::vector<saved_position> positions{}; ///< in topics of the same state
+  wire::group_config config{};
   static void layout(auto& self, auto& io) {
     io("group", self.name);
     io("positions", self.positions);
+    io("consumer_session_timeout_ms", self.config.session_timeout_ms, {.sparse = true});
+    io("consumer_heartbeat_interval_ms", self.config.heartbeat_interval_ms, {.sparse = true});
   }
   friend bool operator==(const saved_group&, const saved_group&) = default;
 };

@@ -14,6 +14,7 @@
 #include "client/admin/groups.hpp"
 #include "client/cli/backup/backup_look.hpp"
 #include "client/cli/backup/format_need.hpp"
+#include "client/cli/backup/group_configs.hpp"
 #include "client/cli/backup/log_ends.hpp"
 #include "client/cli/backup/parallel.hpp"
 #include "client/cli/backup/partition_restorer.hpp"
@@ -181,7 +182,10 @@ class restore_command {
         return std::ranges::find(state_.topics, each.topic, &saved_topic::name) ==
                state_.topics.end();
       });
-    std::erase_if(state_.groups, [](const saved_group& group) { return group.positions.empty(); });
+    std::erase_if(state_.groups, [this](const saved_group& group) {
+      return group.positions.empty() &&
+             (!options_.topics.empty() || group.config == wire::group_config{});
+    });
     if (!options_.topics.empty())
       state_.access = {};
     std::erase_if(state_.tees, [this](const wire::tee_info& tee) {
@@ -766,6 +770,9 @@ class restore_command {
         shared_.notice("consumer group '" + group.name + "' keeps its committed offsets in " +
                        show_count(further, "partition") + ": they are after the saved ones");
     }
+    if (const auto done = restore_group_configs(shared_, admin_, state_.groups); !done)
+      return gives_up(exit_code_of(done.error()),
+                      "the settings of consumer groups: " + to_text(done.error()));
     return {};
   }
 

@@ -78,6 +78,22 @@ class OneNode(harness.Test):
         self.assertEqual(alter(address, "g", {SESSION: None}), (0, None))
         group.poll_until(lambda: self.described()["members"][0]["session_timeout_ms"] == 30000)
 
+    def test_a_restore_keeps_the_settings_also_of_a_name_without_a_group(self):
+        saved = {"g": {SESSION: "50000", HEARTBEAT: "700"}, "future": {HEARTBEAT: "900"}}
+        for group, settings in saved.items():
+            self.assertEqual(alter(self.broker.address(), group, settings), (0, None))
+        for words in (("group", "reset", "g", "-t", "g", "--create", "--to", "record:0"),
+                      ("backup", backup := harness.temp_dir() + "/backup")):
+            done = self.broker.lnc(*words)
+            self.assertEqual(done.code, 0, done)
+
+        for flags, expected in (((), saved), (("--topic", "g"), saved | {"future": {}})):
+            with harness.Broker() as target:
+                done = target.lnc("restore", backup, *flags)
+                self.assertEqual(done.code, 0, done)
+                self.assertEqual({each: own_settings(target.address(), each) for each in saved},
+                                 expected)
+
 
 class ThreeNodes(harness.Test):
     def test_the_coordinator_of_a_mixed_group_fails(self):

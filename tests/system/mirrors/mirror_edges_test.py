@@ -8,14 +8,15 @@ import os
 import struct
 
 from tests.console.mock_registry import MockRegistry
-from tests.kafka.mirror_sites import (HANG_SECONDS, LOADING, NOT_READY, ROOT, TOPIC_REFUSED,
-                                      Endpoint, Site, fence, require_same)
+from tests.kafka.mirror_sites import (HANG_SECONDS, LOADING, NOT_READY, PATIENCE, ROOT,
+                                      TOPIC_REFUSED, Endpoint, Site, fence, require_same)
 from tests.kafka.raw import listed, text
-from tests.kafka.raw_line import few, pack
+from tests.kafka.raw_line import DENY, GROUP, TOPIC, acl, few, pack
 from tests.kafka.raw_transactions import (GROUP_KEY, UNSTABLE_OFFSET_COMMIT, Producer, Reader,
                                           compact)
-from tests.system.lib import harness, lwp
+from tests.system.lib import clusters, harness, lwp
 from tests.system.lib.mirror_pair import Pair, numbered
+from tests.system.lib.rolling_group import HEARTBEAT, SESSION, alter, own_settings
 from tests.system.lib.waiting import wait_for
 from tests.system.security import auth_test
 
@@ -132,6 +133,95 @@ class Commands(Pair):
         self.assertEqual([each["fork"] for each in row["partitions"]], [4, 4])
         for partition in (0, 1):
             self.assertEqual(require_same(self.source, small, self.name, partition), 4)
+
+
+class GroupSettings(Pair):
+    def change(self, side, group, settings):
+        self.assertEqual(alter(side.cluster[1].client_address, group, settings), (0, None))
+
+    def here(self, group):
+        return own_settings(self.site.cluster[1].client_address, group)
+
+    def wait_here(self, group, expected):
+        """`status --wait` makes the link read the settings without its pause."""
+        wait_for(lambda: self.site.wait_copied(self.name) or self.here(group), equals=expected,
+                 seconds=HANG_SECONDS, show=lambda: self.site.status(self.name))
+
+    def test_settings_follow_the_source_until_the_group_is_own(self):
+        moved, waiting, foreign = self.name + "-moved", self.name + "-waiting", "foreign"
+        self.fill()
+        for group in (moved, waiting, foreign):
+            self.source.commit(group, self.name, 1)
+            self.change(self.source, group, {SESSION: "50000", HEARTBEAT: "700"})
+        self.follow()
+        self.wait_here(moved, {SESSION: "50000", HEARTBEAT: "700"})
+        self.assertEqual(self.here(foreign), {})
+
+        self.change(self.source, moved, {SESSION: None})
+        self.site.commit(moved, self.name, 2)
+        self.assertEqual(self.here(moved), {HEARTBEAT: "700"})
+
+        self.change(self.site, moved, {HEARTBEAT: "800"})
+        self.change(self.source, waiting, {SESSION: "60000", HEARTBEAT: None})
+        self.wait_here(waiting, {SESSION: "60000"})
+        self.assertEqual(self.here(moved), {HEARTBEAT: "800"})
+
+        self.change(self.source, waiting, {SESSION: "70000"})
+        self.operate("cutover", "--fence", "none", "--with-groups")
+        wait_for(lambda: self.here(waiting), equals={SESSION: "70000"}, seconds=HANG_SECONDS)
+
+
+class DeniedGroupSettings(Pair):
+    SECURE_SOURCE = True
+
+    def test_offsets_follow_and_the_status_names_the_missing_right(self):
+        self.fill()
+        self.source.commit(self.name, self.name, 1)
+        self.source.grant(acl(ROOT, "DescribeConfigs", GROUP, self.name, permission=DENY))
+        self.follow()
+        self.site.wait_link(self.name, lambda link: "needs DescribeConfigs" in json.dumps(link))
+        self.site.lnc("mirror", "status", self.name, "--wait", "--check", *PATIENCE)
+        self.site.commit(self.name, self.name, 2)
+
+
+class KafkaAuthorizer(harness.Test):
+    """The clients of the source have no login, and are super users."""
+
+    def test_a_cut_over_does_not_rely_on_a_fence_that_stops_no_write(self):
+        source, site = Site(3, more='[auth]\nenabled = true\nauthorizer = "none"\n'), Site()
+        authorizer = {"LANCE_AUTH_AUTHORIZER": "kafka", "LANCE_AUTH_SUPER_USERS": "User:ANONYMOUS"}
+        for node in source.cluster:
+            node.env = node.env | authorizer
+        for each in (source, site):
+            self.addCleanup(each.kill)
+            each.start()
+        source.create(topic := "orders")
+        source.grant(acl("shop", "All", TOPIC, topic))
+        source.write(topic, numbered(0, 2))
+        plan = site.lnc("mirror", "create", "old", *site.source_flags(source), "--topics", topic,
+                        "--dry-run")
+        self.assertIn("auth.super_users", plan.text)
+        site.follow("old", source, topic)
+
+        controller = source.cluster.wait_leader(clusters.META, HANG_SECONDS)
+        node = next(each for each in source.cluster if each is not controller)
+
+        def restart_with(environment):
+            node.env = environment
+            source.cluster.restart([node.number])
+            site.wait_copied("old")
+
+        guarded = node.env
+        restart_with({name: value for name, value in guarded.items() if name not in authorizer})
+        self.assertIn("--fence none", site.refused("mirror", "cutover", "old", topic, "--yes",
+                                                   "--force", *PATIENCE))
+        site.wait_state("old", topic, "following")
+
+        restart_with(guarded)
+        site.operate("cutover", "old", topic, "--force")
+        source.write(topic, [b"late"])
+        site.wait_problem("mirror_diverged")
+        self.assertEqual(site.missing("old", topic), [(0, 2, b"late")])
 
 
 class ThreeNodes(harness.Test):
