@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -16,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "actors/auth/certificate_watch.hpp"
 #include "actors/doctor/doctor.hpp"
 #include "actors/kafka/topic_defaults.hpp"
 #include "actors/node/bucket_restore.hpp"
@@ -142,9 +144,11 @@ loaded load_configuration(const arguments& given) {
                                    lance::config::process_host(), given.kafka_file,
                                    given.kafka_environment});
   // The loader does not know the settings of topics.
-  const auto flaw = lance::actors::kafka::flaw_of_topic_defaults(from.values.kafka.topic_settings);
-  if (!flaw.empty())
-    from.errors.push_back(from.placed("kafka.topic_settings") + ": " + flaw);
+  const auto& kafka = from.values.kafka;
+  if (const auto read =
+          lance::actors::kafka::read_topic_defaults(kafka.retention_s, kafka.topic_settings);
+      !read)
+    from.errors.push_back(from.placed("kafka.topic_settings") + ": " + read.error());
   return from;
 }
 
@@ -262,6 +266,19 @@ int run_new_cluster(const lance::config::config& values,
                      : lance::actors::run_new_cluster(values, options, std::cout, std::cerr);
 }
 
+// A node with such a certificate never joins, and its failed handshakes would hide the cause. A
+// configuration of LANCE gets only a notice and an event: released versions start with it, and the
+// cluster may know the node by another host than replication.peers.
+std::string node_certificate_refusal(const arguments& given, const lance::config::config& values) {
+  if (given.kafka_file.empty() && !given.kafka_environment)
+    return {};
+  std::string why; // The start reports a certificate that cannot be read.
+  const auto own = lance::actors::certificate_watch::make(values.tls, std::time(nullptr), why);
+  return own && *own != nullptr
+             ? lance::actors::flaw_of_node_certificate(values, *(*own)->source().current())
+             : std::string{};
+}
+
 int run(const arguments& given, temporary_node* temporary = nullptr) {
   if (!given.gen_config.empty()) {
     if (given.gen_config == "-") {
@@ -285,6 +302,10 @@ int run(const arguments& given, temporary_node* temporary = nullptr) {
     std::cout << lance::config::print_config(from)
               << lance::actors::describe_placement(from.values);
     return 0;
+  }
+  if (const auto refusal = node_certificate_refusal(given, from.values); !refusal.empty()) {
+    std::cerr << "lance: " << refusal << '\n';
+    return exit_usage;
   }
   if (given.check) {
     std::string notice;

@@ -59,6 +59,7 @@ struct kafka_section {
   std::uint64_t replicas = 0;                     ///< 0: the cluster's default.
   std::string topic_settings{}; ///< Such as "cleanup.policy=compact; segment.ms=60000".
   bool delete_topics = true;
+  bool inherit_defaults = false; ///< Existing topics follow retention_s and topic_settings.
 };
 
 struct http_section {

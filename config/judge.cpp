@@ -114,6 +114,9 @@ class judgement {
     if (!kafka.alone.empty() && kafka.bind.empty())
       wrong("kafka.alone", "is set without kafka.bind, whose clients get this address: set "
                            "kafka.bind, too");
+    if (!kafka.topic_settings.empty() && !kafka.inherit_defaults)
+      wrong("kafka.topic_settings",
+            "has no effect without kafka.inherit_defaults: set that to true");
     if (kafka.alone.ends_with(":0"))
       wrong("kafka.alone", "must be a host and a port that clients can connect to, such as "
                            "localhost:9092");

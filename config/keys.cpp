@@ -106,7 +106,7 @@ constexpr key key_table[] = {
      "PCI address of the network card, to place network lanes near it; empty: ignored."},
     {"network", "max_connections", kind::integer,
      [](config& c) -> field { return &c.network.max_connections; },
-     "Maximum number of client connections; further ones are closed immediately. 0: as many as "
+     "Maximum number of client connections; beyond it only lnc can connect. 0: as many as "
      "memory and file descriptors allow.",
      0, 1'000'000},
     {"network", "max_frame_bytes", kind::size,
@@ -145,8 +145,13 @@ constexpr key key_table[] = {
      "retention.ms; 0: never."},
     {"kafka", "topic_settings", kind::text,
      [](config& c) -> field { return &c.kafka.topic_settings; },
-     "Settings that a topic gets if Kafka's clients create it without them, such as "
-     "cleanup.policy=compact; segment.ms=60000."},
+     "Further defaults of topics, such as cleanup.policy=compact; segment.ms=60000. They need "
+     "kafka.inherit_defaults."},
+    {"kafka", "inherit_defaults", kind::boolean,
+     [](config& c) -> field { return &c.kafka.inherit_defaults; },
+     "New topics, also those of lnc topic create, follow later changes of kafka.retention_s and "
+     "kafka.topic_settings, as in Kafka; false: Kafka's clients copy retention_s into a new "
+     "topic."},
     {"kafka", "delete_topics", kind::boolean,
      [](config& c) -> field { return &c.kafka.delete_topics; },
      "Let Kafka's clients delete topics; this key does not limit lnc and the console."},

@@ -61,6 +61,8 @@
 //                          term queries, which nodes send to those that read this level
 //                          urgent appends, which followers take on a full disk
 //                          the setting `lance.retention.rule` of topics
+//                          the setting `lance.producer.id.expiration.ms` of topics
+//                          the setting `lance.inherited` of topics
 //                          consumer groups: their settings, and members of both of Kafka's
 //                          protocols replication factors of single partitions mirrors: the source's
 //                          offset beside a committed one, further kinds of marks, the step
@@ -83,9 +85,11 @@ namespace lance::runtime {
 inline constexpr std::uint32_t recovery_level = 6;
 inline constexpr std::uint32_t migration_level = 6;
 inline constexpr std::uint32_t partition_factor_level = 6;
+inline constexpr std::uint32_t inherited_settings_level = 6;
 inline constexpr std::uint32_t group_configs_level = 6;
 inline constexpr std::uint32_t mixed_groups_level = 6;
 inline constexpr std::uint32_t term_queries_level = 6;
+inline constexpr std::uint32_t producer_expiration_level = 6;
 inline constexpr std::uint32_t urgent_appends_level = 6;
 /// The lookup of the newest record takes the record at which it starts.
 inline constexpr std::uint32_t newest_record_from_level = 6;

@@ -27,6 +27,8 @@ json topic_object(const topic_info& topic, topic_form form) {
     object.update(json_writer::value_of(policy));
     if (topic.deletes)
       object["deletes"] = json_writer::value_of(*topic.deletes);
+    if (!topic.inherited.empty())
+      object["inherited"] = topic.inherited;
   }
   return object;
 }
@@ -42,6 +44,7 @@ bool read_topic(const json& object, topic_info& to) {
   topic_policy::layout(policy, io);
   io("deletes", to.deletes);
   io("settings_hidden", to.settings_hidden);
+  io("inherited", to.inherited, {.count_max = topic_settings_max});
   if (policy.max_age_secs || policy.max_bytes) { // a retention has two numbers, 0 is no limit
     policy.max_age_secs = policy.max_age_secs.value_or(0);
     policy.max_bytes = policy.max_bytes.value_or(0);

@@ -86,9 +86,12 @@ struct topic_info {
   /// An ACL denies the caller DescribeConfigs, so the policy lacks retention, compaction and
   /// settings. A command that copies or compares the policy must not take them for unset.
   bool settings_hidden = false;
+  /// These settings follow the brokers' defaults. The policy has their present values.
+  std::vector<std::string> inherited{};
   /// Keeps only the part of the policy that producers need.
   void hide_settings() {
     policy = {policy.partitions, policy.replicas, policy.mode, policy.durability};
+    inherited.clear();
     settings_hidden = true;
   }
   static void layout(auto& self, auto& io) {

@@ -6,6 +6,7 @@
 
 #include "runtime/formats.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/producer_expiration.hpp"
 #include "wire/remote_settings.hpp"
 #include "wire/retention_rule.hpp"
 
@@ -77,6 +78,9 @@ constexpr known_setting retention_rule_row{.name = retention_rule_setting,
                                            .default_value = at_most_rule,
                                            .type = setting_type::text,
                                            .choices = "at-least, at-most, auto"};
+constexpr known_setting producer_expiration_row{producer_expiration_setting, "3600000",
+                                                setting_type::integer, producer_expiration_ms_min,
+                                                producer_expiration_ms_max};
 static_assert(std::ranges::is_sorted(setting_rows, {}, &known_setting::name));
 
 // Returns what the value has to be, or an empty text if it is that.
@@ -117,6 +121,8 @@ const known_setting* find_setting(std::string_view name) noexcept {
     return &keep_for_row;
   if (name == retention_rule_setting)
     return &retention_rule_row;
+  if (name == producer_expiration_setting)
+    return &producer_expiration_row;
   const auto* const found = std::ranges::lower_bound(setting_rows, name, {}, &known_setting::name);
   return found != setting_rows.end() && found->name == name ? found : nullptr;
 }
@@ -133,7 +139,7 @@ std::string flaw_of(std::string_view name, std::string_view value) {
     return {};
   if (const auto expected = expected_value(*setting, value); !expected.empty())
     return "the value has to be " + expected;
-  return {};
+  return name == producer_expiration_setting ? bounds_flaw_of(*setting, value) : std::string{};
 }
 
 std::string bounds_flaw_of(const known_setting& setting, std::string_view value) {
@@ -157,6 +163,8 @@ std::uint32_t level_of_setting(std::string_view name, std::string_view value) no
     return runtime::kept_groups_level;
   if (name == retention_rule_setting && !value.empty())
     return runtime::retention_rule_level;
+  if (name == producer_expiration_setting && !value.empty())
+    return runtime::producer_expiration_level;
   if (name == remote_enable_setting && value == "true")
     return runtime::remote_level;
   // A node of level 3 would ignore LogAppendTime, take an empty cleanup policy for `delete`, and

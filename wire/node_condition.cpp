@@ -4,6 +4,8 @@
 
 #include "wire/group_commands.hpp"
 #include "wire/json_layout.hpp"
+#include "wire/known_settings.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::wire {
 
@@ -29,6 +31,11 @@ result<node_condition> decode_node_condition(byte_view body) {
         return showable(each.name) && showable(each.address);
       }))
     return fail(errc::invalid_request);
+  // Defaults that this build cannot store count as not told, so that topics keep their values.
+  if (condition && std::ranges::any_of(condition->topic_defaults, [](const auto& each) {
+        return is_inheritable(each.name) && !flaw_of(each.name, each.value).empty();
+      }))
+    condition->topic_defaults.clear();
   return condition;
 }
 

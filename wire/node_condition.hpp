@@ -13,6 +13,7 @@
 #include "runtime/result.hpp"
 #include "wire/compaction_status.hpp"
 #include "wire/layout.hpp"
+#include "wire/topic_settings.hpp"
 
 namespace lance::wire {
 
@@ -105,6 +106,8 @@ struct node_condition {
   std::optional<bool> reads_bucket{}; ///< None without a bucket, and before 0.6.0.
   /// Empty on a node without named listeners. Only other nodes get the list, clients do not.
   std::vector<listener_address> listeners{};
+  /// See wire/topic_defaults.hpp. Only nodes that read listeners_level get the list.
+  topic_settings topic_defaults{};
   static void layout(auto& self, auto& io) {
     io("version", self.version, {.bytes_max = condition_text_bytes_max});
     io("commit", self.commit, {.sparse = true, .bytes_max = condition_text_bytes_max});
@@ -119,6 +122,7 @@ struct node_condition {
     io("partitions_max", self.partitions_max, {.sparse = true});
     io("reads_bucket", self.reads_bucket, {.sparse = true});
     io("listeners", self.listeners, {.sparse = true, .count_max = 32});
+    io.dictionary("topic_defaults", self.topic_defaults, {.count_max = topic_settings_max});
   }
   friend bool operator==(const node_condition&, const node_condition&) = default;
 };

@@ -11,6 +11,7 @@
 #include "wire/known_settings.hpp"
 #include "wire/retention_rule.hpp"
 #include "wire/setting_effects.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::actors::console {
 
@@ -189,18 +190,25 @@ planned_change plan_topic_creation(const request& asked, parameters& given) {
     return *wrong;
   if (const auto flaw = wire::compaction_flaw_of({}, policy.settings); !flaw.empty())
     return bad_request(flaw);
+  client::admin server{asked.node};
+  const bool inherits = server.offers(wire::topic_defaults_feature);
   if (!policy.compact.value_or(true)) {
     if (wire::is_compacted(policy.settings))
       return bad_request(
           "a new topic with cleanup.policy=compact is compacted: omit one of the two");
     policy.compact.reset();
+    if (inherits && !wire::names_setting(policy, "cleanup.policy")) // The default may compact.
+      wire::set(policy.settings, "cleanup.policy", "delete");
   }
   change_plan plan{.description = "Creates topic '" + name + "'", .command = {"topic", "create"}};
   describe_policy(plan, policy);
   plan.command = with_name(plan.command, name);
-  client::admin server{asked.node};
-  plan.refusal = refusal_of_topic_change(server, wire::command::create_topic_x, {name, policy});
   warn_of_settings(plan, {}, policy, asked.configured.remote.copy_all);
+  if (inherits) {
+    wire::inherit_unnamed(policy);
+    plan.description += " It inherits all other settings from the brokers, also its retention.";
+  }
+  plan.refusal = refusal_of_topic_change(server, wire::command::create_topic_x, {name, policy});
   plan.carry_out = [&asked, name, policy](change_plan&) {
     return client::admin{asked.node}.create_topic(name, policy).map([](const auto&) {});
   };

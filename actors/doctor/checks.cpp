@@ -596,7 +596,7 @@ constexpr check checks[] = {
          return failed(known.tls_trouble,
                        !cert.empty() && known.tls_trouble.find("listener.") == std::string::npos &&
                                !cert.ends_with(".p12")
-                           ? "openssl x509 -noout -enddate -in " + cert
+                           ? "openssl x509 -noout -enddate -ext subjectAltName -in " + cert
                            : "lance --check  # with the same configuration, after you have "
                              "corrected the file");
        if (!known.tls_seconds_left)

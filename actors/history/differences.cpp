@@ -6,6 +6,7 @@
 
 #include "client/records/units.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::actors::history {
 
@@ -50,7 +51,7 @@ named_values values_of_policy(const cluster::topic_policy& policy) {
   }
   for (const auto& [name, value] : policy.settings)
     if (name != wire::retention_ms_setting && name != wire::retention_bytes_setting &&
-        name != wire::remote_ended_setting)
+        name != wire::remote_ended_setting && name != wire::inherited_setting)
       values[name] = value;
   return values;
 }

@@ -17,13 +17,13 @@ namespace lance::actors::kafka {
 
 /// What the operator chose for Kafka's clients ([kafka] in the configuration).
 struct options {
-  bool auto_create = true;          ///< topics that clients ask for are made
-  std::uint32_t num_partitions = 1; ///< of those, and of those made without a number
-  std::uint64_t retention_s = 0;    ///< of topics made without `retention.ms`; 0: no limit
-  bool count_records = true;        ///< also those of compressed batches
-  bool raise_replicas = true;       ///< A new topic with two replicas gets three.
-  std::uint32_t replicas = 0;       ///< Default of new topics; 0: that of the cluster.
-  std::string topic_settings{};     ///< See topic_defaults.hpp.
+  bool auto_create = true;               ///< topics that clients ask for are made
+  std::uint32_t num_partitions = 1;      ///< of those, and of those made without a number
+  std::uint64_t retention_s = 0;         ///< of topics made without `retention.ms`; 0: no limit
+  bool count_records = true;             ///< also those of compressed batches
+  bool raise_replicas = true;            ///< A new topic with two replicas gets three.
+  std::uint32_t replicas = 0;            ///< Default of new topics; 0: that of the cluster.
+  wire::topic_settings topic_defaults{}; ///< See wire/topic_defaults.hpp.
   bool delete_topics = true;
   wire::node_settings node{}; ///< Topics read these back while they have no value of their own.
   const runtime::formats_in_use* formats = nullptr; ///< outlives all connections

@@ -255,8 +255,8 @@ task<outcome> elect(request_context& host, const wire::cluster_description& know
     if (log.leader)
       co_return outcome{error_code::election_not_needed, "the partition has a leader"};
     co_return outcome{error_code::eligible_leaders_not_available,
-                      "only replicas with all acknowledged records are elected; where the others "
-                      "are lost for good: lnc cluster move --lost"};
+                      "only replicas with all acknowledged records are elected; lnc cluster "
+                      "health says what the partition waits for"};
   }
   const auto wanted = log.replicas.empty() ? log.leader : std::optional{log.replicas.front()};
   if (!wanted || log.leader == wanted)

@@ -7,10 +7,11 @@
 #include "actors/kafka/group_resources.hpp"
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/topic_commands.hpp"
-#include "actors/kafka/topic_defaults.hpp"
 #include "runtime/released_formats.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/producer_expiration.hpp"
 #include "wire/retention_rule.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::actors::kafka {
 
@@ -28,22 +29,10 @@ constexpr std::size_t described_bytes_max = 16 * MiB;
 /// Beside its name and value, a setting takes at most so many bytes in a response.
 constexpr std::size_t described_setting_bytes = 11;
 
-// A removed setting returns to its value in kafka.topic_settings. Without a name, all settings do.
-topic_outcome<> restore_defaults(std::string_view defaults, std::optional<std::string_view> removed,
-                                 settings_change& change) {
-  for (const auto& [name, value] : split_topic_defaults(defaults))
-    if (removed.value_or(name) == name)
-      if (auto taken = change.apply(config_operation::set, name, value); !taken)
-        return taken;
-  return {};
-}
-
 // AlterConfigs gives every setting that it does not name its default.
 topic_outcome<> collect(const alter_configs_request::alter_configs_resource& resource,
-                        std::string_view defaults, settings_change& change) {
+                        settings_change& change) {
   change.remove_all();
-  if (auto taken = restore_defaults(defaults, std::nullopt, change); !taken)
-    return taken;
   for (const auto& each : resource.configs)
     if (each.value)
       if (auto taken = change.apply(config_operation::set, each.name, each.value); !taken)
@@ -52,7 +41,7 @@ topic_outcome<> collect(const alter_configs_request::alter_configs_resource& res
 }
 
 topic_outcome<> collect(const incremental_alter_configs_request::alter_configs_resource& resource,
-                        std::string_view defaults, settings_change& change) {
+                        settings_change& change) {
   std::set<std::string_view> named;
   for (const auto& each : resource.configs) {
     if (wire::find_setting(each.name) != nullptr && !named.insert(each.name).second)
@@ -61,9 +50,6 @@ topic_outcome<> collect(const incremental_alter_configs_request::alter_configs_r
     const auto operation = static_cast<config_operation>(each.config_operation);
     if (auto taken = change.apply(operation, each.name, each.value); !taken)
       return taken;
-    if (operation == config_operation::remove)
-      if (auto taken = restore_defaults(defaults, each.name, change); !taken)
-        return taken;
   }
   return {};
 }
@@ -76,9 +62,12 @@ task<topic_outcome<wire::topic_info>> alter_topic(request_context& node, const R
     co_return known;
   settings_change change{known->policy.settings, node.chosen().retention_s,
                          runtime::level_of(node.chosen().formats)};
-  auto members = collect(resource, node.chosen().topic_settings, change).and_then([&] {
-    return change.finish();
-  });
+  // A node without defaults leaves inherited settings to the other nodes.
+  if (node.chosen().topic_defaults.empty())
+    change.inherit_removed(known->inherited);
+  else
+    change.inherit_removed({wire::inheritable_settings.begin(), wire::inheritable_settings.end()});
+  auto members = collect(resource, change).and_then([&] { return change.finish(); });
   if (!members)
     co_return tl::unexpected{members.error()};
   // A request without settings changes nothing, and needs the permission all the same.
@@ -212,14 +201,14 @@ std::vector<setting> settings_of_node(request_context& node) {
       static_cast<std::uint32_t>(node.view().nodes.list.size()),
       (ip6 ? "[" + host + "]" : host) + ":" + std::to_string(at.port), chosen.group_retention_s(),
       chosen.node.remote.has_bucket, std::string{node.view().listener}});
-  const auto defaults = split_topic_defaults(chosen.topic_settings);
   for (auto& each : all) {
     if (each.name == "default.replication.factor" && chosen.replicas != 0)
       each.value = std::to_string(chosen.replicas);
-    for (const auto& [name, value] : defaults)
-      if (each.name ==
-          (name == "max.message.bytes" ? "message.max.bytes" : "log." + std::string{name}))
-        each.value = value;
+    if (each.name == "message.max.bytes")
+      each.value = std::to_string(chosen.node.max_frame_bytes);
+    for (const auto& [name, value] : chosen.topic_defaults)
+      if (each.name == (name == "max.message.bytes" ? "message.max.bytes" : "log." + name))
+        each.value = value == wire::empty_list ? std::string{} : value;
   }
   return all;
 }
@@ -240,13 +229,17 @@ task<topic_outcome<std::vector<setting>>> settings_of_resource(request_context& 
     const auto known = co_await find_topic(node, resource.resource_name);
     if (!known)
       co_return tl::unexpected{known.error()};
-    auto shown = shown_settings(node, known->policy);
+    auto shown = shown_settings(node, *known);
     if (const auto& keys = resource.configuration_keys; keys && !keys->empty()) {
       shown.push_back(shown_retention_rule(known->policy.settings));
       if (const auto kept = wire::value_of(known->policy.settings, wire::keep_for_setting);
           !kept.empty())
         shown.push_back({wire::keep_for_setting, std::string{kept}, wire::setting_type::text,
                          setting_source::topic});
+      if (const auto ms = wire::value_of(known->policy.settings, wire::producer_expiration_setting);
+          !ms.empty())
+        shown.push_back({wire::producer_expiration_setting, std::string{ms},
+                         wire::setting_type::integer, setting_source::topic});
     }
     co_return shown;
   }
@@ -259,9 +252,6 @@ task<topic_outcome<std::vector<setting>>> settings_of_resource(request_context& 
   if (!broker)
     co_return tl::unexpected{broker.error()};
   auto all = settings_of_node(node);
-  for (auto& each : all)
-    if (each.name == "message.max.bytes")
-      each.value = std::to_string(node.chosen().node.max_frame_bytes);
   for (auto& each : throttle_settings_of(node.view().nodes.throttles, *broker))
     all.push_back(std::move(each));
   co_return all;

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "runtime/released_formats.hpp"
+#include "runtime/formats.hpp"
+#include "wire/topic_defaults.hpp"
 #include "wire/topic_names.hpp"
 
 namespace lance::actors::kafka {
@@ -29,6 +30,9 @@ task<topic_outcome<wire::topic_info>> find_topic(request_context& node, std::str
 task<topic_outcome<wire::topic_info>> change_topic(request_context& node, wire::command code,
                                                    wire::topic_change_request request) {
   request.kafka_errors = has_topic_extensions(node);
+  // Until the upgrade is finished, this node's defaults become the topic's own settings.
+  if (runtime::level_of(node.chosen().formats) < runtime::inherited_settings_level)
+    wire::fill_defaults(request.policy, node.chosen().topic_defaults);
   if (code == wire::command::create_topic_x && wire::is_compacted(request.policy.settings) &&
       node.has_compaction())
     request.policy.compact = true;
@@ -49,10 +53,13 @@ task<topic_outcome<wire::topic_info>> change_topic(request_context& node, wire::
 
 // Tools compare min.insync.replicas with the replicas that Metadata shows, and those are fewer than
 // the policy asks for in a small cluster, or where the client sees only this node.
-std::vector<setting> shown_settings(request_context& node, wire::topic_policy policy) {
+std::vector<setting> shown_settings(request_context& node, const wire::topic_info& topic) {
+  auto policy = topic.policy;
   const auto nodes = static_cast<std::uint32_t>(node.view().nodes.list.size());
   policy.replicas = node.stands_alone() ? 1U : std::min(policy.replicas.value_or(1), nodes);
-  return settings_of(policy, node.chosen().retention_s, node.chosen().node);
+  auto all = settings_of(policy, node.chosen().retention_s, node.chosen().node);
+  set_inherited_sources(all, topic.inherited, !node.chosen().topic_defaults.empty());
+  return all;
 }
 
 std::string_view keep_value(request_context& node, const setting& one) {

@@ -29,7 +29,8 @@ change_topic(request_context& node, wire::command code, wire::topic_change_reque
 [[nodiscard]] topic_error error_of_change(const refused_command& why);
 
 /// Returns all settings of a topic as this client sees them.
-[[nodiscard]] std::vector<setting> shown_settings(request_context& node, wire::topic_policy policy);
+[[nodiscard]] std::vector<setting> shown_settings(request_context& node,
+                                                  const wire::topic_info& topic);
 
 /// Returns a setting's value as a text that lives until the response is written.
 [[nodiscard]] std::string_view keep_value(request_context& node, const setting& one);

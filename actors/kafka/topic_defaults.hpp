@@ -1,19 +1,18 @@
-// The key kafka.topic_settings: settings that a new topic stores unless its creator names them. The
-// functions are pure.
+// Reads a node's defaults of topics (wire/topic_defaults.hpp) from the keys kafka.retention_s and
+// kafka.topic_settings. The function is pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
+
+#include "runtime/result.hpp"
+#include "wire/topic_settings.hpp"
 
 namespace lance::actors::kafka {
 
-/// Splits "NAME=VALUE; NAME=VALUE". The results point into `text`.
-[[nodiscard]] std::vector<std::pair<std::string_view, std::string_view>>
-split_topic_defaults(std::string_view text);
-
-/// Returns why no topic can have these settings, or an empty text.
-[[nodiscard]] std::string flaw_of_topic_defaults(std::string_view text);
+/// `text` has the form "NAME=VALUE; NAME=VALUE". The error says why these cannot be defaults.
+[[nodiscard]] tl::expected<wire::topic_settings, std::string>
+read_topic_defaults(std::uint64_t retention_s, std::string_view text);
 
 } // namespace lance::actors::kafka

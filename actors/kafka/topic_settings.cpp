@@ -9,6 +9,7 @@
 #include "wire/compaction_settings.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/retention_rule.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::actors::kafka {
 
@@ -118,6 +119,8 @@ bool is_retention(std::string_view name) noexcept {
 void settings_change::remove_all() {
   remove(wire::retention_ms_setting);
   remove(wire::retention_bytes_setting);
+  for (const auto& name : inheritable_)
+    remove(name);
   // The client has not seen LANCE's own settings.
   for (const auto& each : current_)
     if (each.name != wire::keep_for_setting && each.name != wire::retention_rule_setting)
@@ -126,7 +129,9 @@ void settings_change::remove_all() {
 
 // A change of the policy's retention removes the setting that repeated it.
 void settings_change::remove(std::string_view name) {
-  if (name == wire::retention_ms_setting)
+  if (std::ranges::count(inheritable_, name) > 0)
+    wire::set(members_.settings, name, wire::inherit_value);
+  else if (name == wire::retention_ms_setting)
     members_.max_age_secs = retention_s_;
   else if (name == wire::retention_bytes_setting)
     members_.max_bytes = 0;
@@ -186,13 +191,16 @@ topic_outcome<> settings_change::set(const wire::known_setting& setting, std::st
   if (is_retention(name))
     (name == wire::retention_ms_setting ? members_.max_age_secs : members_.max_bytes) =
         wire::retention_limit_of(name, value);
+  std::erase_if(members_.settings, [&](const auto& each) { return each.name == name; });
   if (!stored.empty() || !is_retention(name))
     wire::set(members_.settings, name, stored);
   return {};
 }
 
 topic_outcome<wire::topic_policy> settings_change::finish() const {
-  if (auto flaw = wire::compaction_flaw_of(current_, members_.settings); !flaw.empty())
+  auto known = members_; // The leader checks the inherited values.
+  wire::fill_defaults(known, {});
+  if (auto flaw = wire::compaction_flaw_of(current_, known.settings); !flaw.empty())
     return tl::unexpected{topic_error{error_code::invalid_config, std::move(flaw)}};
   return members_;
 }
@@ -214,6 +222,17 @@ std::vector<setting> settings_of(const wire::topic_policy& policy, std::uint64_t
       all.push_back({known.name, std::string{known.default_value}, known.type});
   }
   return all;
+}
+
+void set_inherited_sources(std::vector<setting>& all, const std::vector<std::string>& inherited,
+                           bool has_defaults) {
+  for (auto& each : all)
+    if (std::ranges::count(inherited, each.name) > 0)
+      each.source = each.value == wire::find_setting(each.name)->default_value
+                        ? setting_source::default_value
+                        : setting_source::broker;
+    else if (has_defaults && each.name == wire::retention_ms_setting)
+      each.source = setting_source::topic;
 }
 
 std::vector<setting> throttle_settings_of(const wire::throttle_table& table,

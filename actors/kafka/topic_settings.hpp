@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "config/listener.hpp"
@@ -38,6 +39,8 @@ class settings_change {
                   std::uint32_t formats)
       : current_(current), retention_s_(retention_s), formats_(formats) {}
 
+  /// From now on, these settings become inherited when they are removed.
+  void inherit_removed(std::vector<std::string> names) { inheritable_ = std::move(names); }
   /// Gives every setting its default, before AlterConfigs sets those that it names.
   void remove_all();
   /// An error leaves the change as it was.
@@ -55,6 +58,7 @@ class settings_change {
   std::uint32_t formats_;
   std::size_t named_bytes_ = 0; ///< The request has so many bytes of settings so far.
   wire::topic_policy members_;
+  std::vector<std::string> inheritable_;
 };
 
 /// The sources are numbered as in Kafka's responses.
@@ -79,6 +83,11 @@ struct setting {
 [[nodiscard]] std::vector<setting> settings_of(const wire::topic_policy& policy,
                                                std::uint64_t retention_s,
                                                const wire::node_settings& node = {});
+
+/// Corrects the sources of `all` for a topic that inherits these settings. Where the node
+/// `has_defaults`, a retention that is not inherited is the topic's own, whatever its value.
+void set_inherited_sources(std::vector<setting>& all, const std::vector<std::string>& inherited,
+                           bool has_defaults);
 
 struct broker_facts {
   std::uint32_t num_partitions = 1;

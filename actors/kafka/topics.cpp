@@ -5,9 +5,9 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/kafka/topic_commands.hpp"
-#include "actors/kafka/topic_defaults.hpp"
 #include "actors/messages/topic_ids.hpp"
 #include "runtime/log.hpp"
+#include "wire/topic_defaults.hpp"
 #include "wire/topic_names.hpp"
 
 namespace lance::actors::kafka {
@@ -34,7 +34,6 @@ tl::unexpected<topic_error> topic_refused(error_code code, std::string why) {
 wire::topic_policy default_policy(request_context& node) {
   wire::topic_policy policy;
   policy.partitions = node.chosen().num_partitions;
-  policy.max_age_secs = node.chosen().retention_s;
   if (node.chosen().replicas != 0)
     policy.replicas = node.chosen().replicas;
   // A producer that asks for all acknowledgements of a replicated topic means its replicas.
@@ -117,9 +116,6 @@ topic_outcome<> take_settings(request_context& node, const creatable_topic& topi
                               wire::topic_policy& to) {
   const wire::topic_settings none;
   settings_change change{none, node.chosen().retention_s, runtime::level_of(node.chosen().formats)};
-  for (const auto& [name, value] : split_topic_defaults(node.chosen().topic_settings))
-    if (auto taken = change.apply(config_operation::set, name, value); !taken)
-      return taken;
   for (const auto& each : topic.configs)
     if (each.value) // A null value stands for the default.
       if (auto taken = change.apply(config_operation::set, each.name, each.value); !taken)
@@ -127,9 +123,13 @@ topic_outcome<> take_settings(request_context& node, const creatable_topic& topi
   auto members = change.finish();
   if (!members)
     return tl::unexpected{members.error()};
-  to.max_age_secs = members->max_age_secs.value_or(node.chosen().retention_s);
+  to.max_age_secs = members->max_age_secs;
   to.max_bytes = members->max_bytes;
   wire::merge(to.settings, members->settings);
+  if (node.chosen().topic_defaults.empty())
+    to.max_age_secs = to.max_age_secs.value_or(node.chosen().retention_s);
+  else
+    wire::inherit_unnamed(to);
   return {};
 }
 
@@ -195,11 +195,11 @@ task<topic_outcome<wire::topic_info>> create_surviving_topic(request_context& no
   co_return co_await change_topic(node, command::create_topic_x, std::move(creation));
 }
 
-void describe_created(request_context& node, const wire::topic_policy& policy,
-                      creation_result& to) {
+void describe_created(request_context& node, const wire::topic_info& topic, creation_result& to) {
+  const auto& policy = topic.policy;
   to.num_partitions = static_cast<std::int32_t>(policy.partitions.value_or(1));
   to.replication_factor = static_cast<std::int16_t>(policy.replicas.value_or(1));
-  const auto all = shown_settings(node, policy);
+  const auto all = shown_settings(node, topic);
   to.configs.emplace().reserve(all.size());
   for (const auto& each : all)
     to.configs->push_back({.name = each.name,
@@ -221,7 +221,7 @@ task<> create_one_topic(request_context& node, const creatable_topic& topic, boo
     to.error_message = replicas_raised_note;
   if (!validate_only)
     to.topic_id = uuid_of(created->id, node.view().nodes.cluster);
-  describe_created(node, created->policy, to);
+  describe_created(node, *created, to);
 }
 
 task<> delete_one_topic(request_context& node, delete_topics_response::deletable_topic_result& to) {

@@ -9,8 +9,10 @@ namespace lance::actors {
 namespace {
 
 wire::node_condition condition_for(std::uint32_t formats, wire::node_condition own) {
-  if (formats < wire::listeners_level)
+  if (formats < wire::listeners_level) {
     own.listeners.clear();
+    own.topic_defaults.clear();
+  }
   return own;
 }
 

@@ -6,6 +6,7 @@
 #include "actors/messages/group_logs.hpp"
 #include "cluster/entries/entry.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/replication_factor.hpp"
 #include "runtime/buffer_pool.hpp"
 #include "runtime/log.hpp"
 #include "storage/format/layout.hpp"
@@ -38,6 +39,8 @@ result<applied_entry> apply_topic(journal_contents& to, byte_view entry) {
     done.topic = std::move(*changed);
   else
     done.refusal = changed.error().code;
+  if (done.topic && cluster::resets_factors(*decoded))
+    done.logs = cluster::reset_factors(done.topic->row, to.places);
   // Whether or not the table still knows the topic: its creation may lie before the journal's
   // start, while commits of its consumers lie after it.
   if (const auto* gone = std::get_if<cluster::topic_deleted>(&*decoded)) {

@@ -14,6 +14,7 @@
 #include "actors/metadata/metadata_mirrors.hpp"
 #include "actors/metadata/metadata_tees.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/replication_factor.hpp"
 #include "cluster/metadata/topic_retention.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "cluster/security/acl_flaws.hpp"
@@ -27,6 +28,7 @@
 #include "wire/fetch_partitions.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/retention_rule.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::actors {
 
@@ -451,6 +453,9 @@ void metadata_actor::handle(control_request& request) {
       answer.features.emplace_back(wire::idle_fetches_feature);
     if (directory_.formats().level() >= runtime::mirrors_level)
       answer.features.emplace_back(wire::mirrors_feature);
+    if (directory_.formats().level() >= runtime::inherited_settings_level &&
+        !options_.topic_defaults.empty())
+      answer.features.emplace_back(wire::topic_defaults_feature);
     if (may_use_bucket())
       answer.features.emplace_back(wire::remote_feature);
     if (options_.access != nullptr && options_.access->current()->kafka_principals)
@@ -582,7 +587,8 @@ cluster::topic_facts metadata_actor::topic_facts() const {
           cluster_->room(),
           options_.remote.has_bucket,
           options_.retention,
-          default_retention_rule()};
+          default_retention_rule(),
+          cluster_->topic_defaults()};
 }
 
 void metadata_actor::refuse_topic(const reply_address& to,
@@ -599,9 +605,12 @@ void metadata_actor::refuse_topic(const reply_address& to,
 void metadata_actor::change(const reply_address& to, const cluster::metadata_entry& entry,
                             std::vector<std::vector<node_id>> assignments,
                             std::function<void(const applied_entry&)> then) {
+  // A placement that was planned without this entry, and follows it, would restore its factor.
+  auto release = cluster::resets_factors(entry) ? cluster_->hold_placements() : [] {};
   turns_.write(journal_, cluster::encode(entry),
-               [this, to, nodes = std::move(assignments),
+               [this, to, nodes = std::move(assignments), release = std::move(release),
                 then = std::move(then)](const journal_writer::outcome& what) {
+                 release();
                  if (!what.made)
                    return refuse(to, what.refusal, "the change could not be saved");
                  if (what.refusal != errc{})

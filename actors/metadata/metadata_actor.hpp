@@ -104,7 +104,11 @@ struct metadata_options {
   std::function<std::uint64_t()> flush_ns = [] { return std::uint64_t{0}; }; ///< shown by Hello
   wire::retention retention; ///< of topics without limits of their own
   std::uint64_t retention_grace_s = 60;
-  std::string_view retention_rule; ///< Configured default; empty if the cluster's age decides.
+  std::string_view retention_rule;      ///< Configured default; empty if the cluster's age decides.
+  wire::topic_settings topic_defaults;  ///< See wire/topic_defaults.hpp.
+  std::uint32_t default_partitions = 1; ///< Of new topics that follow defaults.
+  std::uint32_t default_replicas = 0;   ///< The same; with 0, the cluster's default holds.
+  bool raises_replicas = true;          ///< A default of two replicas gives three.
   wire::remote_node remote{};
   remote::service* bucket = nullptr; ///< The service outlives the actor; null without [remote].
   /// Which topics a caller may know of, and who may come in; null: everybody, to all. Learns what

@@ -177,10 +177,12 @@ void metadata_actor::admin_part::unfence(const control_request& request,
       plan.logs.push_back(each.log);
     } else if (holders.size() == 1 && plan.otherwise.empty()) {
       const auto* node = actor_.contents_.places.find(holders.front());
+      // With named listeners, the table's address may not be that of the caller's listener.
+      const bool has_address = node != nullptr && actor_.options_.listeners.empty();
       plan.otherwise = "partition " + std::to_string(each.partition) +
                        " has its only replica on node " + std::to_string(holders.front().value) +
                        ": run the command there, " + "with --server " +
-                       (node != nullptr ? node->client : "ADDRESS");
+                       (has_address ? node->client : "ADDRESS");
     }
   }
   if (plan.replicated && plan.otherwise.empty())
@@ -243,9 +245,7 @@ void metadata_actor::admin_part::remove(const reply_address& to, const wire::nam
   if (planned && leader_.reports().may_vote(node, actor_.internal_logs()))
     return actor_.refuse(to, errc::forward_failed,
                          "the node still has a vote in the cluster's internal logs; try again. If "
-                         "they have no majority without it, declare the loss: lnc cluster move "
-                         "__groups/0 OTHER_NODES --lost " +
-                             std::to_string(node.value));
+                         "that lasts, lnc cluster health says what they wait for");
   change(to, std::move(planned),
          known == nullptr ? "the cluster has no node with this id"
                           : "the node has replicas: drain it, and wait until it has none",
@@ -498,19 +498,7 @@ bool metadata_actor::admin_part::set_replication(const control_request& request,
     unanswered_.push_back({to, row.id, actor_.clock_.steady_ns(), who});
     answer_changes();
   };
-  // The topic's new factor replaces those of its partitions. The second turn begins when the tables
-  // have these placements.
-  const auto resized = [this, changed](const cluster::topic& row) {
-    leader_.take_turn([this, row] {
-      for (const auto& each : cluster::factors_to_reset(row, actor_.contents_.places))
-        leader_.write(each, [](const journal_writer::outcome&) {});
-    });
-    leader_.take_turn([changed, row] { changed(row); });
-  };
-  if (asked.policy.replicas)
-    actor_.set_policy(request, topic->id, asked, resized);
-  else
-    actor_.set_policy(request, topic->id, asked, changed);
+  actor_.set_policy(request, topic->id, asked, changed);
   return true;
 }
 

@@ -15,6 +15,7 @@
 // Private to the metadata actor's source files.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -68,6 +69,7 @@ class metadata_actor::cluster_part {
   void applied(const applied_entry& what);
   /// Puts the topic's last partitions on these nodes, before the leader's duties choose others.
   void place_assigned(const cluster::topic& row, std::vector<std::vector<node_id>> assignments);
+  [[nodiscard]] std::function<void()> hold_placements() { return leader_.hold_plans(); }
   /// `__meta` was compacted: what lies before this batch stands behind it again.
   void compacted(batch_number first);
   /// True: the request waits for the tables, or was about the cluster and is answered.
@@ -86,6 +88,7 @@ class metadata_actor::cluster_part {
   /// Returns how many replicas of partitions this node has.
   [[nodiscard]] std::size_t replica_count() const noexcept { return replicas_.count(); }
   [[nodiscard]] cluster::node_room room() const { return {nodes_.partitions_max(), nodes_.away()}; }
+  [[nodiscard]] cluster::cluster_defaults topic_defaults() const { return nodes_.topic_defaults(); }
   /// Empty while there is none.
   [[nodiscard]] std::string uuid() const;
   /// The log of a partition, if it is led here and the tables are complete.

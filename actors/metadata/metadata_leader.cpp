@@ -34,6 +34,8 @@ void metadata_actor::leader_part::begin() {
     if (!is_implied(each))
       write(each, [](const journal_writer::outcome&) {});
   duties_.begin(actor_.contents_.topics);
+  updates_.restart();
+  update_inherited();
 }
 
 void metadata_actor::leader_part::end() {
@@ -59,18 +61,45 @@ void metadata_actor::leader_part::work() {
         work(); // once the others are in the tables, too
     });
   // A pending change of a topic may outdate the plan. The next repair then plans again.
-  const auto raise = duties_.take_raise();
-  if (!raise || actor_.turns_.taken())
-    return;
-  // A request that has lowered the topic's factor awaits the logs before it resets their factors.
-  // Until then, those would raise the topic again.
-  const auto* topic = actor_.contents_.topics.find(std::get<cluster::policy_changed>(*raise).id);
-  const auto is_awaited = [this](const partition_log& each) {
-    return actor_.awaited_.contains(each.log.value);
-  };
-  if (topic != nullptr && std::ranges::none_of(actor_.logs_of(*topic), is_awaited))
+  if (const auto raise = duties_.take_raise(); raise && !actor_.turns_.taken())
     actor_.turns_.write(actor_.journal_, cluster::encode(*raise),
                         [this](const journal_writer::outcome&) { check_soon(); });
+}
+
+void metadata_actor::leader_part::tick() {
+  duties_.tick(nodes_.greeted());
+  update_inherited();
+}
+
+std::function<void()> metadata_actor::leader_part::hold_plans() {
+  return [this, round = turns_.began()] { turns_.ended(round); };
+}
+
+void metadata_actor::leader_part::update_inherited() {
+  if (!leads() || std::exchange(update_waits_, true))
+    return;
+  actor_.turns_.take([this] {
+    update_waits_ = false;
+    if (!leads())
+      return;
+    const bool differed = updates_.defaults().differ;
+    const auto entries = updates_.next(actor_.topic_facts());
+    if (updates_.defaults().differ && !differed)
+      runtime::log(runtime::log_level::warning, "topic_defaults_differ",
+                   {{"meaning", "topics inherit the values that keep most, until all nodes have "
+                                "the same defaults of topics"}});
+    if (!entries.empty())
+      runtime::log(runtime::log_level::info, "topic_defaults_applied",
+                   {{"topics", entries.size()}});
+    for (const auto& each : entries)
+      actor_.turns_.write(actor_.journal_, cluster::encode(each),
+                          [this](const journal_writer::outcome& what) {
+                            if (what.made)
+                              update_inherited();
+                            else
+                              updates_.restart(); // The next tick tries again.
+                          });
+  });
 }
 
 std::vector<cluster::topology_entry> metadata_actor::leader_part::next() {

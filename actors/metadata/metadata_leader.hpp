@@ -3,6 +3,7 @@
 // source files.
 #pragma once
 
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "actors/metadata/metadata_nodes.hpp"
 #include "actors/metadata/metadata_replicas.hpp"
 #include "actors/metadata/plan_turns.hpp"
+#include "cluster/metadata/inherited_settings.hpp"
 #include "cluster/metadata/journal_progress.hpp"
 #include "cluster/metadata/leader_duties.hpp"
 #include "cluster/metadata/log_reports.hpp"
@@ -27,13 +29,15 @@ class metadata_actor::leader_part {
 
   /// Plans and writes what is due, until there is nothing left to do.
   void work();
-  void tick() { duties_.tick(nodes_.greeted()); }
+  void tick();
   /// Runs an operator's change when the tables have everything that was planned before.
   void take_turn(plan_turns::plan change) { turns_.take(std::move(change)); }
   /// Writes what was planned from the tables.
   void write(const cluster::topology_entry& entry, journal_writer::continuation then) {
     turns_.write(actor_.journal_, cluster::encode(entry), std::move(then));
   }
+  /// No placement is planned until the returned function is called.
+  [[nodiscard]] std::function<void()> hold_plans();
   /// Something has changed that a repair may follow from.
   void check_soon() noexcept { duties_.check_soon(); }
 
@@ -52,6 +56,8 @@ class metadata_actor::leader_part {
  private:
   void begin();
   void end();
+  /// Gives the inherited settings of topics the values that the nodes' defaults have now.
+  void update_inherited();
   [[nodiscard]] std::vector<cluster::topology_entry> next();
   [[nodiscard]] bool is_implied(const cluster::topology_entry& entry) const;
   bool apply_implied(const cluster::topology_entry& entry);
@@ -66,6 +72,8 @@ class metadata_actor::leader_part {
   cluster::leader_duties duties_;
   std::vector<cluster::topology_entry> unwritten_; ///< of the tables, and not in the journal yet
   plan_turns turns_;
+  cluster::default_updates updates_;
+  bool update_waits_ = false; ///< update_inherited() waits for its turn.
 };
 
 } // namespace lance::actors

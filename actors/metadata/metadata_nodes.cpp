@@ -6,6 +6,8 @@
 
 #include "actors/metadata/metadata_cluster.hpp"
 #include "cluster/health/impaired_nodes.hpp"
+#include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/inherited_settings.hpp"
 #include "runtime/formats.hpp"
 #include "runtime/log.hpp"
 #include "wire/remote_settings.hpp"
@@ -360,6 +362,28 @@ std::map<node_id, std::uint64_t> metadata_actor::node_part::partitions_max() con
   return limits;
 }
 
+cluster::cluster_defaults metadata_actor::node_part::topic_defaults() const {
+  const auto& own = actor_.options_;
+  const auto& places = actor_.contents_.places;
+  std::vector<std::optional<wire::topic_settings>> told;
+  if (places.find(options_.self.id) == nullptr)
+    told.emplace_back(own.topic_defaults);
+  for (const auto& [id, row] : places.nodes()) {
+    const auto* said = connected_.of(id);
+    if (id == options_.self.id)
+      told.emplace_back(own.topic_defaults);
+    else
+      told.push_back(said != nullptr ? std::optional{said->topic_defaults} : std::nullopt);
+  }
+  auto all = cluster::combine_defaults(told);
+  all.partitions = own.default_partitions;
+  if (own.default_replicas == 2 && own.raises_replicas && cluster::replicas_possible(places) >= 3)
+    all.replicas = 3;
+  else if (own.default_replicas != 0)
+    all.replicas = own.default_replicas;
+  return all;
+}
+
 std::uint32_t metadata_actor::node_part::formats_due() const {
   // What the only node of the cluster writes anyway, the others are to read.
   const auto own = options_.alone ? runtime::oldest_formats : actor_.directory_.formats().level();
@@ -405,6 +429,7 @@ wire::node_condition metadata_actor::node_part::own_condition() const {
   own.impaired = impaired();
   own.partitions_max = all.partitions_max;
   own.listeners = all.listeners;
+  own.topic_defaults = all.topic_defaults;
   return own;
 }
 

@@ -88,6 +88,8 @@ class metadata_actor::node_part {
   /// Returns how many replicas each node has memory for. A node that does not tell, because it is
   /// offline or runs an older version, counts as one of this node's size.
   [[nodiscard]] std::map<node_id, std::uint64_t> partitions_max() const;
+  /// Returns the defaults of topics, as far as the nodes have told them.
+  [[nodiscard]] cluster::cluster_defaults topic_defaults() const;
 
   /// Of `__meta` and of the logs of consumer groups.
   [[nodiscard]] const cluster::journal_members& journal_members() const noexcept {

@@ -9,6 +9,7 @@
 #include "actors/metadata/metadata_cluster.hpp"
 #include "actors/metadata/throttle_limits.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/inherited_settings.hpp"
 #include "runtime/formats.hpp"
 
 namespace lance::actors {
@@ -120,7 +121,8 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   const node_log_options node{actor_.directory_.path(), options.direct, options.linger_ns,
                               options.retention,
                               uses_bucket ? options.remote : wire::remote_node{}};
-  auto config = log_config_of(node, topic, row, actor_.contents_.bucket, follows_source);
+  auto config = log_config_of(node, cluster::keeping_own_defaults(topic, options.topic_defaults),
+                              row, actor_.contents_.bucket, follows_source);
   if (reached) {
     config.group.reached_offset = reached->offset;
     config.group.reached_record = reached->record;

@@ -14,6 +14,7 @@
 #include "actors/health/issuer_warnings.hpp"
 #include "actors/health/principal_warnings.hpp"
 #include "actors/kafka/protocols.hpp"
+#include "actors/kafka/topic_defaults.hpp"
 #include "actors/messages/bucket_messages.hpp"
 #include "actors/metadata/metadata_actor.hpp"
 #include "actors/mirror/mirror_actor.hpp"
@@ -34,6 +35,14 @@
 namespace lance::actors {
 
 namespace {
+
+// The start has validated the keys.
+wire::topic_settings topic_defaults_of(const config::config& values) {
+  const auto& keys = values.kafka;
+  if (!keys.inherit_defaults)
+    return {};
+  return kafka::read_topic_defaults(keys.retention_s, keys.topic_settings).value();
+}
 
 tee_options tee_options_of(const config::config& values, const tee_reach& reach,
                            std::vector<caf::actor> networks) {
@@ -148,7 +157,7 @@ void node_actors::spawn_networks(const config::config& values) {
                           .count_records = values.kafka.count_records,
                           .raise_replicas = values.kafka.raise_replicas,
                           .replicas = static_cast<std::uint32_t>(values.kafka.replicas),
-                          .topic_settings = values.kafka.topic_settings,
+                          .topic_defaults = topic_defaults_of(values),
                           .delete_topics = values.kafka.delete_topics,
                           .node = node_settings_of(values),
                           .formats = &with_.disk.directory->formats(),
@@ -259,6 +268,10 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
     options.retention_rule =
         rule == config::retention_rule::at_least ? wire::at_least_rule : wire::at_most_rule;
   options.retention_grace_s = values.retention.grace_s;
+  options.topic_defaults = topic_defaults_of(values);
+  options.default_partitions = static_cast<std::uint32_t>(values.kafka.num_partitions);
+  options.default_replicas = static_cast<std::uint32_t>(values.kafka.replicas);
+  options.raises_replicas = values.kafka.raise_replicas;
   options.remote = node_settings_of(values).remote;
   options.bucket = remote_.get();
   options.extents = with_.disk.extents.get();
@@ -335,7 +348,7 @@ void node_actors::spawn_groups(const config::config& values) {
   reports_.provide(std::string{wire::remote_report_kind},
                    [this](const report_call& call) { return remote_reporter_->report(call); });
   symptoms_ = std::make_unique<symptom_reporter>(dial_own_node(networks_), lags_, with_.metrics,
-                                                 shares_, *remote_reporter_, holds_,
+                                                 shares_, clients_, *remote_reporter_, holds_,
                                                  [this] { return ask_for_replicas(); });
   symptoms_->add_source([this](const report_call&, std::vector<wire::warning>& to) {
     add_hold_warnings(holds_, runtime::real_clock{}.steady_ns(), to);

@@ -7,6 +7,7 @@
 #include "client/net/known_cluster.hpp"
 #include "runtime/released_formats.hpp"
 #include "wire/error_reply.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::client {
 
@@ -84,6 +85,28 @@ outcome<wire::topic_info> admin::create_topic(const std::string& name,
       only_retention(creation.policy))
     return create_published(name, policy);
   return made;
+}
+
+outcome<wire::topic_info> admin::create_topic_with_defaults(const std::string& name,
+                                                            wire::topic_policy policy) {
+  const one_deadline bounded{*this};
+  if (!wire::valid_topic_name(name))
+    return create_topic(name, policy); // It explains the rule.
+  // Only a connection tells the features. As in call(), one that was closed is tried again.
+  backoff_.reset();
+  for (unsigned closings = 1;; ++closings) {
+    const auto ready = ensure_connected(until_);
+    if (ready)
+      break;
+    const auto wait = backoff_.next();
+    if (ready.error().code != errc::closed || !ready.error().retriable ||
+        closings >= closings_max || until_.left() <= wait)
+      return with_topic(ready.error(), name);
+    std::this_thread::sleep_for(wait);
+  }
+  if (connector_.offers(wire::topic_defaults_feature))
+    wire::inherit_unnamed(policy);
+  return create_topic(name, policy);
 }
 
 bool admin::lacks_compaction(const failure& refusal) {

@@ -47,6 +47,10 @@ class admin {
   [[nodiscard]] outcome<wire::topic_info>
   create_topic(const std::string& name, const wire::topic_policy& policy = {},
                const std::vector<wire::log_begin>& begins = {});
+  /// As create_topic(). On servers with kafka.inherit_defaults, the topic also inherits what
+  /// `policy` leaves out, like a topic of Kafka's clients.
+  [[nodiscard]] outcome<wire::topic_info>
+  create_topic_with_defaults(const std::string& name, wire::topic_policy policy = {});
   [[nodiscard]] outcome<std::vector<wire::topic_info>> list_topics();
   /// From the list of all: every server can tell. Errors: topic_not_found.
   [[nodiscard]] outcome<wire::topic_info> find_topic(const std::string& name);

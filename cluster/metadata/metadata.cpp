@@ -5,6 +5,7 @@
 #include "runtime/check.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/topic_defaults.hpp"
 #include "wire/topic_names.hpp"
 
 namespace lance::cluster {
@@ -55,13 +56,16 @@ wire::topic_info info_of(const topic& row) {
                             .settings = row.policy.settings,
                             .compact = wire::compaction_switch_of(row.policy.settings)};
   std::erase_if(policy.settings, [](const auto& each) {
-    return each.name == wire::compaction_switch_setting || each.name == wire::remote_ended_setting;
+    return each.name == wire::compaction_switch_setting ||
+           each.name == wire::remote_ended_setting || each.name == wire::inherited_setting;
   });
   if (row.policy.limits) {
     policy.max_age_secs = row.policy.limits->max_age_secs;
     policy.max_bytes = row.policy.limits->max_bytes;
   }
-  return {row.id, row.name, row.created_at, row.topic_epoch, policy};
+  wire::topic_info info{row.id, row.name, row.created_at, row.topic_epoch, policy};
+  info.inherited = wire::inherited_names(row.policy.settings);
+  return info;
 }
 
 metadata::metadata(const topic_policy& defaults, metadata_limits limits)

@@ -140,6 +140,9 @@ enum class policy_form : std::uint8_t { plain, with_settings, with_long_settings
 struct policy_changed {
   topic_id id;
   wire::topic_policy members;
+  /// The topic follows the replication factors of its partitions, which therefore keep their own.
+  /// Any other entry with `replicas` resets these (replication_factor.hpp).
+  bool keeps_factors = false;
   static constexpr std::array kinds{entry_kind::policy_changed, entry_kind::settings_changed,
                                     entry_kind::long_settings_changed};
   [[nodiscard]] policy_form form() const noexcept {
@@ -150,7 +153,8 @@ struct policy_changed {
   static void layout(auto& self, auto& io, policy_form form) {
     auto& to = self.members;
     io(self.id);
-    io.flags({}, to.partitions, to.replicas, to.mode, to.durability, to.max_age_secs, to.max_bytes);
+    io.flags({}, to.partitions, to.replicas, to.mode, to.durability, to.max_age_secs, to.max_bytes,
+             self.keeps_factors);
     io.flagged(to.partitions);
     io.flagged(to.replicas);
     io.flagged(to.mode);

@@ -35,7 +35,7 @@ bool consistent(const topic_deleted& entry) {
 }
 bool consistent(const policy_changed& entry) {
   return is_topic_id(entry.id) && entry.members != wire::topic_policy{} &&
-         consistent(entry.members.settings) &&
+         consistent(entry.members.settings) && (!entry.keeps_factors || entry.members.replicas) &&
          in_range(entry.members.partitions, wire::topic_partitions_max) &&
          in_range(entry.members.replicas, wire::topic_replicas_max);
 }

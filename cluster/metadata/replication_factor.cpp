@@ -46,14 +46,21 @@ std::optional<metadata_entry> topic_to_raise(const metadata& topics, const topol
     }
     if (lowest <= row.policy.replicas)
       continue;
-    if (auto planned = topics.plan_set_policy(id, {.replicas = lowest}))
+    if (auto planned = topics.plan_set_policy(id, {.replicas = lowest})) {
+      std::get<policy_changed>(*planned).keeps_factors = true;
       return *std::move(planned);
+    }
   }
   return std::nullopt;
 }
 
-std::vector<topology_entry> factors_to_reset(const topic& row, const topology& places) {
-  std::vector<topology_entry> entries;
+bool resets_factors(const metadata_entry& entry) noexcept {
+  const auto* change = std::get_if<policy_changed>(&entry);
+  return change != nullptr && change->members.replicas && !change->keeps_factors;
+}
+
+std::vector<log_id> reset_factors(const topic& row, topology& places) {
+  std::vector<log_id> logs;
   for (std::uint32_t partition = 0; partition < row.policy.partitions; ++partition) {
     const auto* placed = places.find(row.id, partition);
     if (placed == nullptr || (placed->factor == 0 && placed->previous.empty()))
@@ -61,9 +68,10 @@ std::vector<topology_entry> factors_to_reset(const topic& row, const topology& p
     auto reset = *placed;
     reset.factor = 0;
     reset.previous.clear();
-    entries.emplace_back(log_placed{std::move(reset)});
+    if (const auto log = reset.log; places.apply(log_placed{std::move(reset)}))
+      logs.push_back(log);
   }
-  return entries;
+  return logs;
 }
 
 } // namespace lance::cluster

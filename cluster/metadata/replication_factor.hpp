@@ -33,8 +33,10 @@ void resize_partition(const topic& row, const std::vector<node_id>& replaced,
 [[nodiscard]] std::optional<metadata_entry> topic_to_raise(const metadata& topics,
                                                            const topology& places);
 
-/// Returns the placements with which all partitions follow their topic's factor again.
-[[nodiscard]] std::vector<topology_entry> factors_to_reset(const topic& row,
-                                                           const topology& places);
+/// Returns whether the entry gives a topic a factor that replaces those of its partitions. Both
+/// happen when the entry is applied, so no leader sees a lowered topic with the previous factors.
+[[nodiscard]] bool resets_factors(const metadata_entry& entry) noexcept;
+/// Lets all partitions follow their topic's factor again, and returns the logs that have changed.
+std::vector<log_id> reset_factors(const topic& row, topology& places);
 
 } // namespace lance::cluster

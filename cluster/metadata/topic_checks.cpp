@@ -4,6 +4,7 @@
 
 #include "cluster/metadata/compaction_switch.hpp"
 #include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/inherited_settings.hpp"
 #include "cluster/metadata/placement.hpp"
 #include "cluster/metadata/topic_retention.hpp"
 #include "runtime/released_formats.hpp"
@@ -314,14 +315,20 @@ std::optional<topic_refusal> check_name_format(const topic_facts& facts, std::st
 }
 
 tl::expected<metadata_entry, topic_refusal>
-plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& request,
+plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& asked,
                     std::uint64_t now_s) {
+  const auto filled = with_defaults(facts, nullptr, asked);
+  if (!filled)
+    return tl::unexpected{filled.error()};
+  const auto& request = *filled;
   if (!request.begins.empty() && facts.formats < 2)
     return tl::unexpected{needs_upgrade("create partitions that continue at an offset")};
   if (auto refusal = check_name_format(facts, request.name))
     return tl::unexpected{*std::move(refusal)};
-  auto planned = facts.topics.plan_create(
-      {request.name, members_to_store(facts, nullptr, request), request.begins}, now_s);
+  auto members = members_to_store(facts, nullptr, request);
+  mark_inherited(nullptr, asked.policy, members);
+  auto planned =
+      facts.topics.plan_create({request.name, std::move(members), request.begins}, now_s);
   // Applications create their topics at each start, and accept only "it exists" as an error.
   if (planned || planned.error().code != errc::topic_exists)
     if (auto refusal = check_policy(facts, request.policy, request.policy.partitions.value_or(1)))
@@ -345,19 +352,23 @@ plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& 
 }
 
 tl::expected<metadata_entry, topic_refusal>
-plan_topic_change(const topic_facts& facts, topic_id id,
-                  const wire::topic_change_request& request) {
+plan_topic_change(const topic_facts& facts, topic_id id, const wire::topic_change_request& asked) {
   const auto* const row = facts.topics.find(id);
   if (row == nullptr)
     return tl::unexpected{topic_refusal{errc::topic_not_found,
                                         kafka_error::unknown_topic_or_partition,
                                         "Topic " + std::to_string(id.value) + " not found"}};
+  const auto filled = with_defaults(facts, &row->policy, asked);
+  if (!filled)
+    return tl::unexpected{filled.error()};
+  const auto& request = *filled;
   const auto& policy = request.policy;
   const auto before = row->policy.partitions;
   const auto new_partitions = std::max(policy.partitions.value_or(before), before) - before;
   if (auto refusal = check_policy(facts, policy, new_partitions))
     return tl::unexpected{*std::move(refusal)};
-  const auto members = members_to_store(facts, &row->policy, request);
+  auto members = members_to_store(facts, &row->policy, request);
+  mark_inherited(&row->policy, asked.policy, members);
   if (auto refusal = check_compaction_settings(row->policy.settings, members.settings))
     return tl::unexpected{*std::move(refusal)};
   auto planned = facts.topics.plan_set_policy(id, members);

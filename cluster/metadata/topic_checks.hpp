@@ -32,6 +32,18 @@ struct node_room {
   std::vector<node_id> away{}; ///< These nodes get new replicas only if the others are too few.
 };
 
+/// The defaults of topics that the nodes have together (inherited_settings.hpp).
+struct cluster_defaults {
+  /// Of each setting the value that keeps most. Empty if no node has defaults.
+  wire::topic_settings values{};
+  bool complete = false; ///< Every node has told its defaults.
+  bool differ = false;   ///< The nodes that have answered disagree.
+  /// A new topic that follows defaults gets these numbers, unless its creator names others.
+  std::optional<std::uint32_t> partitions{};
+  std::optional<std::uint32_t> replicas{};
+  friend bool operator==(const cluster_defaults&, const cluster_defaults&) = default;
+};
+
 struct topic_facts {
   const metadata& topics;
   const topology& places;
@@ -43,6 +55,7 @@ struct topic_facts {
   wire::retention usual_limits{}; ///< These limits hold for topics without any of their own.
   /// Rule for the size limits that Kafka's clients set. An upgraded cluster has none by default.
   std::string_view default_retention_rule{};
+  cluster_defaults defaults{};
 };
 
 /// Refuses a name with a dot while nodes may run that stop reading `__meta` at such a name.
@@ -51,13 +64,13 @@ struct topic_facts {
 
 /// Returns the entry that creates the topic, or why there can be no such topic.
 [[nodiscard]] tl::expected<metadata_entry, topic_refusal>
-plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& request,
+plan_topic_creation(const topic_facts& facts, const wire::topic_change_request& asked,
                     std::uint64_t now_s);
 
 /// Returns the entry that changes the topic `id`, or why it cannot be changed. The request's name
 /// is not used.
 [[nodiscard]] tl::expected<metadata_entry, topic_refusal>
-plan_topic_change(const topic_facts& facts, topic_id id, const wire::topic_change_request& request);
+plan_topic_change(const topic_facts& facts, topic_id id, const wire::topic_change_request& asked);
 
 /// Returns the entries that put the last partitions of the topic on the assigned nodes. Where the
 /// topic has more replicas than an assignment names, further nodes are chosen, those that are

@@ -6,6 +6,7 @@
 #include "wire/kept_groups.hpp"
 #include "wire/known_settings.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::cluster::mirror {
 
@@ -70,8 +71,13 @@ plan_shape(const mirrors& table, const topic_facts& facts, std::string_view link
     if (policy.partitions == current->policy.partitions && policy.settings == before)
       return std::optional<metadata_entry>{};
     for (const auto& each : before)
-      if (wire::value_of(policy.settings, each.name).empty())
+      if (wire::value_of(policy.settings, each.name).empty() &&
+          each.name != wire::inherited_setting)
         wire::set(policy.settings, each.name, {});
+    // The source decides all values, and this cluster's defaults must not replace them later.
+    for (const auto& name : wire::inherited_names(before))
+      if (!wire::names_setting(policy, name))
+        wire::set(policy.settings, name, {});
   }
   auto planned = current == nullptr ? plan_topic_creation(facts, request, now_s)
                                     : plan_topic_change(facts, current->id, request);

@@ -7,6 +7,7 @@
 #include "cluster/transactions/transaction.hpp"
 #include "runtime/plant.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::cluster::remote {
 
@@ -210,13 +211,17 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
   });
   const auto places = places_.snapshot();
   entries_.insert(after_topics, places.begin(), places.end());
-  // All restored records are remote, so the end of tiering must not delete them a second time.
-  for (const auto& [id, row] : topics_.topics())
-    if (has_ended_tiering(row)) {
-      policy_changed change{id, {}};
-      change.members.settings = {{std::string{wire::remote_ended_setting}, {}}};
+  for (const auto& [id, row] : topics_.topics()) {
+    policy_changed change{id, {}};
+    // All restored records are remote, so the end of tiering must not delete them a second time.
+    if (has_ended_tiering(row))
+      wire::set(change.members.settings, wire::remote_ended_setting, {});
+    // The new nodes may have shorter defaults, so inherited values become the topic's own.
+    if (!wire::inherited_names(row.policy.settings).empty())
+      wire::set(change.members.settings, wire::inherited_setting, {});
+    if (!change.members.settings.empty())
       entries_.push_back(encode(metadata_entry{std::move(change)}));
-    }
+  }
   for (auto each : offsets_)
     if (auto* partition = find_in_restore(partitions, partition_of(each.log))) {
       if (partition->moves_back(each.offset))

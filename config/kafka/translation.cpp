@@ -64,6 +64,8 @@ translation translate(const load_request& request, const loaded& own) {
   translate_tls(to, own, nodes, voters > 1);
   translate_access(to, own, nodes);
   translate_defaults(to, voters);
+  if (!is_set(own, "kafka.inherit_defaults"))
+    to.set("kafka.inherit_defaults", "true", {});
   report_remaining(to, own);
   return to;
 }

@@ -13,6 +13,7 @@
 #include "wire/kept_groups.hpp"
 #include "wire/remote_settings.hpp"
 #include "wire/retention_rule.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::client::cli {
 
@@ -51,8 +52,27 @@ void plan_retention_rule(const wire::topic_policy& wanted, const wire::topic_pol
     wire::set(change.settings, name, rule);
 }
 
-wire::topic_policy policy_change_for(const wire::topic_policy& wanted,
-                                     const wire::topic_policy& current, bool prune_settings) {
+// A value of the file becomes the topic's own, even if it equals the inherited one: otherwise a
+// changed default would replace it. The other inherited settings are not pruned.
+void plan_inherited(const wire::topic_policy& wanted, const std::vector<std::string>& inherited,
+                    wire::topic_policy& change) {
+  for (const auto& name : inherited) {
+    if (name == wire::retention_ms_setting)
+      change.max_age_secs = wanted.max_age_secs;
+    else if (name == wire::retention_bytes_setting)
+      change.max_bytes = wanted.max_bytes;
+    else if (std::ranges::count(wanted.settings, name, &wire::topic_setting::name) > 0)
+      wire::set(change.settings, name, wire::value_of(wanted.settings, name));
+    else
+      std::erase(change.settings, wire::topic_setting{name, {}});
+    if (name == "cleanup.policy")
+      change.compact = wanted.compact;
+  }
+}
+
+wire::topic_policy policy_change_for(const wire::topic_policy& wanted, const manifest_topic& stored,
+                                     bool prune_settings) {
+  const auto& current = stored.policy;
   wire::topic_policy change;
   const auto compare = [&](auto... member) {
     ((change.*member = wanted.*member == current.*member ? std::nullopt : wanted.*member), ...);
@@ -68,6 +88,7 @@ wire::topic_policy policy_change_for(const wire::topic_policy& wanted,
     if (prune_settings && !implied && wire::value_of(wanted.settings, each.name).empty())
       wire::set(change.settings, each.name, {});
   }
+  plan_inherited(wanted, stored.inherited, change);
   plan_retention_rule(wanted, current, change);
   // A new cleanup.policy with `compact` switches compaction on, unless the request says otherwise.
   if (wanted.compact != current.compact.value_or(false) || wire::is_compacted(change.settings))
@@ -193,14 +214,18 @@ class apply_planner {
       return wire::compaction_flaw_of({}, topic.policy.settings);
     }
     const auto& before = known->second.policy;
-    const auto policy = policy_change_for(topic.policy, before, prune_.contains("settings"));
+    const auto policy = policy_change_for(topic.policy, known->second, prune_.contains("settings"));
     if (policy.partitions && policy.partitions < before.partitions)
       return "the topic has " + std::to_string(*before.partitions) +
              " partitions: partitions can be added, but not removed";
-    if (policy != wire::topic_policy{})
-      add(apply_stage::topics,
-          {change, apply_kind::topic, name, topic.line,
-           field_changes(fields_of(before), fields_of(policy)), loss_by(policy, before), policy});
+    if (policy == wire::topic_policy{})
+      return {};
+    auto details = field_changes(fields_of(before), fields_of(policy));
+    for (const auto& each : known->second.inherited)
+      if (wire::names_setting(policy, each))
+        details.push_back(each + " is no longer inherited");
+    add(apply_stage::topics, {change, apply_kind::topic, name, topic.line, std::move(details),
+                              loss_by(policy, before), policy});
     return {};
   }
 

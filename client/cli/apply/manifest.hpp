@@ -23,6 +23,7 @@ struct manifest_topic {
   /// The policy holds retention.ms and retention.bytes as its limits, and not as settings.
   wire::topic_policy policy{};
   manifest_line line = 0;
+  std::vector<std::string> inherited{}; ///< Of a stored topic: see wire::topic_info.
 };
 
 enum class password_match : std::uint8_t { unknown, same, different };

@@ -18,7 +18,7 @@ manifest_topic stored_topic(const wire::topic_description& topic) {
   // A topic that got its cleanup.policy below format level 4 keeps all its records.
   if (wire::is_compacted(policy.settings))
     policy.compact = policy.compact.value_or(false);
-  return {std::move(policy)};
+  return {.policy = std::move(policy), .inherited = topic.topic.inherited};
 }
 
 } // namespace

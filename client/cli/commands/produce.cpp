@@ -134,7 +134,7 @@ class produce_command {
   outcome<wire::topic_info> create_topic() {
     const auto until = deadline::after(shared_.patience());
     while (true) {
-      auto made = admin_.create_topic(options_.topic);
+      auto made = admin_.create_topic_with_defaults(options_.topic);
       if (made || until.left() <= try_again_after)
         return made;
       const auto why = made.error().code;

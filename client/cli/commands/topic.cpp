@@ -98,7 +98,7 @@ exit_code create(context& shared, const topic_options& options) {
   // Servers accept such values for a new topic without compaction, because backups may have them.
   if (const auto flaw = wire::compaction_flaw_of({}, policy.settings); !flaw.empty())
     return tell(shared, refuse(errc::invalid_request, flaw, {}, options.name), "created");
-  const auto made = admin{shared.brief()}.create_topic(options.name, policy);
+  const auto made = admin{shared.brief()}.create_topic_with_defaults(options.name, policy);
   if (made) {
     tell_of_waiting_compaction(shared, *made);
     tell_of_settings(shared, *made, policy.settings);
@@ -327,7 +327,8 @@ void add_policy(CLI::App& command, topic_options& options) {
   command
       .add_option(
           "--setting", options.settings,
-          "a setting with Kafka's name, such as cleanup.policy=compact; NAME= is its default")
+          "a setting with Kafka's name, such as cleanup.policy=compact; NAME= is its built-in "
+          "value, NAME=inherit the brokers' default")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false) // the topic may follow
       ->check(is_setting());

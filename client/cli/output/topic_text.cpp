@@ -90,9 +90,14 @@ fact_lines topic_facts(const wire::topic_info& info, const wire::cluster_descrip
               std::string{wire::keeps_at_least(info.policy.settings)
                               ? "at-least: a lower bound for each partition, as in Kafka"
                               : "at-most: an upper limit for each partition"});
+  const auto inherits = [&](std::string_view name) {
+    return std::ranges::count(info.inherited, name) > 0;
+  };
+  if (inherits(wire::retention_ms_setting))
+    lines.add("max age", std::string{"inherited from the brokers"});
   add_compaction(lines, info);
   for (const auto& [name, value] : info.policy.settings) {
-    lines.add("setting", name + "=" + value);
+    lines.add(inherits(name) ? "inherited" : "setting", name + "=" + value);
     if (const auto why = wire::why_without_effect(name, info.policy); !why.empty())
       lines.add("  no effect", std::string{why});
   }

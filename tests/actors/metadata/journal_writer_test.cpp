@@ -4,6 +4,8 @@
 #include <catch2/catch.hpp>
 
 #include "actors/metadata/metadata_machine.hpp"
+#include "cluster/metadata/duties.hpp"
+#include "cluster/metadata/replication_factor.hpp"
 #include "tests/cluster/nodes.hpp"
 
 using namespace lance;
@@ -185,6 +187,22 @@ TEST_CASE("a journal is not summed up while an entry of its own may still come")
   REQUIRE(log.summed);
   CHECK(log.summed->value == 3);
   CHECK(tables.topics.find("late") != nullptr);
+}
+
+TEST_CASE("one entry lowers the replication factor of a topic and of its partitions") {
+  journal_contents tables;
+  tables.topics = cluster::metadata{{}, {.replicas_max = 3}};
+  for (const auto& each : {cluster::node(1), cluster::node(2), cluster::node(3)})
+    REQUIRE(tables.places.apply(cluster::node_kept{each}));
+  REQUIRE(tables.topics.apply(tables.topics.plan_create({"orders", {.replicas = 3}}, 1).value()));
+  const auto& topic = *tables.topics.find("orders");
+  auto placed = std::get<cluster::log_placed>(cluster::log_to_place(tables.places, topic).value());
+  placed.row.factor = 3;
+  REQUIRE(tables.places.apply(placed));
+
+  const auto lowered = tables.topics.plan_set_policy(topic.id, {.replicas = 1}).value();
+  CHECK(apply_entry(tables, cluster::encode(lowered))->logs == std::vector{placed.row.log});
+  CHECK_FALSE(cluster::topic_to_raise(tables.topics, tables.places));
 }
 
 TEST_CASE("only a removal says that a node has left the table") {

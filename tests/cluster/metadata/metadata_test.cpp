@@ -413,7 +413,7 @@ TEST_CASE("bytes that are no topic entry are refused") {
   CHECK(error_of(changed) == errc::bad_format);
   changed[6] = std::byte{1}; // partitions, which are 0
   CHECK(error_of(changed) == errc::bad_format);
-  changed[6] = std::byte{64 + 2};
+  changed[6] = std::byte{128 + 2};
   CHECK(error_of(changed) == errc::bad_format);
 }
 

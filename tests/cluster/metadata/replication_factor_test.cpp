@@ -84,11 +84,11 @@ TEST_CASE_METHOD(resized_topic, "replication factor: the topic takes the lowest 
   resize(1, {node_id{1}, node_id{2}});
   CHECK_FALSE(topic_to_raise(topics, places));
   settle(1);
-  REQUIRE(topics.apply(topic_to_raise(topics, places).value()));
+  const auto raised = decode_metadata(encode(topic_to_raise(topics, places).value())).value();
+  CHECK_FALSE(resets_factors(raised));
+  REQUIRE(topics.apply(raised));
   CHECK(row().policy.replicas == 2);
   settle(1);
-  const auto resets = factors_to_reset(row(), places);
-  REQUIRE(resets.size() == 1);
-  REQUIRE(places.apply(resets.front()));
+  CHECK(reset_factors(row(), places) == std::vector{at(0).log});
   CHECK(replication_factor(row(), at(0)) == 2);
 }

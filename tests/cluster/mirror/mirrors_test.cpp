@@ -242,6 +242,13 @@ TEST_CASE_METHOD(linked_tables, "mirrors: a snapshot has saved offsets until the
   CHECK(table.saved_offsets() == nullptr);
 }
 
+TEST_CASE_METHOD(linked_tables, "mirrors: a shape ends the inheritance of all settings") {
+  const auto& topic = *topics.find("orders");
+  REQUIRE(topics.apply(policy_changed{topic.id, {.settings = {{"lance.inherited", "32767"}}}}));
+  REQUIRE(shape({"orders", 2, {{"retention.ms", "1500"}}}));
+  CHECK(info_of(topic).inherited.empty());
+}
+
 TEST_CASE_METHOD(linked_tables, "mirrors: a shape replaces the settings, but not local ones") {
   const auto& topic = *topics.find("orders");
   CHECK(topic.policy.limits->max_age_secs == 2);

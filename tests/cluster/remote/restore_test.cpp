@@ -219,6 +219,21 @@ TEST_CASE("restore: without copy_all, topics that are not tiered get their recor
   CHECK(here.preview().begin.record.value == 0);
 }
 
+TEST_CASE("restore: inherited settings become the topic's own, with their values") {
+  restore_scene here;
+  here.upload({"a=1", "b=1"});
+  const wire::topic_policy inherited{.max_age_secs = 90, .settings = {{"lance.inherited", "4096"}}};
+  here.tables.accept(encode(metadata_entry{policy_changed{topic_id{1}, inherited}}));
+  here.store_tables();
+  const auto made = here.restore().value();
+  metadata topics;
+  for (const auto& entry : made.meta)
+    if (const auto decoded = decode_metadata(entry))
+      REQUIRE(topics.apply(*decoded));
+  const auto restored = info_of(*topics.find(topic_id{1}));
+  CHECK((restored.policy.max_age_secs == 90U && restored.inherited.empty()));
+}
+
 TEST_CASE("restore: a prefix that 0.5.0 has mixed needs a choice, and gives no foreign records") {
   restore_scene here;
   here.upload({"salary=1"});

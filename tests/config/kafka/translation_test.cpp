@@ -146,6 +146,7 @@ TEST_CASE("Kafka's configuration: defaults of topics and groups") {
              "KAFKA_OFFSETS_RETENTION_MINUTES=1"});
   CHECK(values.kafka.retention_s == 120);
   CHECK(values.kafka.topic_settings == "retention.bytes=9; cleanup.policy=compact,delete");
+  CHECK(values.kafka.inherit_defaults);
   CHECK(!values.kafka.delete_topics);
   CHECK(values.groups.initial_rebalance_delay_ms == 0);
   CHECK(values.groups.retention_s == 60);

@@ -2,13 +2,16 @@
 
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 from tests.kafka import tools
+from tests.kafka.mirror_sites import Endpoint
 from tests.system.lib import certificates, clusters, harness
 from tests.system.lib.waiting import wait_for
 
 SECONDS = 30
+OF_TOPIC, OF_BROKER, BUILT_IN = 1, 4, 5  # Sources of settings.
 PASSWORD = "open-sesame"
 JAAS = ("KafkaServer {\r\n org.apache.kafka.common.security.plain.PlainLoginModule required\r\n"
         f' user_admin="{PASSWORD}" user_ann="{PASSWORD}";\r\n}};\r\n')
@@ -32,6 +35,27 @@ def send(settings):
     producer.produce("orders", b"value", b"key", on_delivery=lambda error, _: errors.append(error))
     producer.flush()
     return errors[0] and errors[0].name()
+
+
+def described(node, name, topic="orders"):
+    """Returns the value of a topic's setting and the number of its source."""
+    from confluent_kafka.admin import AdminClient, ConfigResource
+
+    admin = AdminClient(client(node))
+    (result,) = admin.describe_configs([ConfigResource("topic", topic)]).values()
+    entry = result.result()[name]
+    return entry.value, entry.source
+
+
+def lnc(node, *words, **options):
+    told = harness.lnc(*words, server=client(node)["bootstrap.servers"], **options)
+    assert told.code == 0, told
+    return told
+
+
+def restart(node, **variables):
+    node.env |= {name: str(value) for name, value in variables.items()}
+    node.restart()
 
 
 def run(node, *words):
@@ -62,7 +86,7 @@ class KafkaConfiguration(harness.Test):
 
     def test_topics_get_the_defaults_of_file_and_variables(self):
         from confluent_kafka import KafkaException
-        from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
+        from confluent_kafka.admin import AdminClient, NewTopic
 
         file = self.root / "server.properties"
         file.write_text("listeners = \\\r\n  PLAINTEXT://127.0.0.1:0\r\nnum.partitions=5\r\n"
@@ -73,10 +97,10 @@ class KafkaConfiguration(harness.Test):
         admin = AdminClient(client(node))
         self.assertEqual(len(admin.list_topics(timeout=SECONDS).topics["orders"].partitions), 2)
         admin.create_topics([NewTopic("own", 1, config={"retention.bytes": "-1"})])["own"].result()
-        for topic, size in (("orders", "99000000"), ("own", "-1")):
-            (described,) = admin.describe_configs([ConfigResource("topic", topic)]).values()
-            self.assertEqual(described.result()["retention.bytes"].value, size)
-            self.assertEqual(described.result()["retention.ms"].value, "3600000")
+        for topic, size in (("orders", ("99000000", OF_BROKER)), ("own", ("-1", OF_TOPIC))):
+            self.assertEqual(described(node, "retention.bytes", topic), size)
+            self.assertEqual(described(node, "retention.ms", topic), ("3600000", OF_BROKER))
+            self.assertEqual(described(node, "cleanup.policy", topic), ("delete", BUILT_IN))
         with self.assertRaisesRegex(KafkaException, "TOPIC_DELETION_DISABLED"):
             admin.delete_topics(["orders"])["orders"].result()
         self.assertEqual(node.log().count("zookeeper.connect"), 1)
@@ -95,10 +119,58 @@ class KafkaConfiguration(harness.Test):
         removal = ConfigEntry("cleanup.policy", None, incremental_operation=AlterConfigOpType.DELETE)
         for alter, change in ((admin.alter_configs, {"set_config": {"max.message.bytes": "9000"}}),
                               (admin.incremental_alter_configs, {"incremental_configs": [removal]})):
+            lnc(node, "topic", "set", "orders", "--setting", "cleanup.policy=delete")
+            self.assertEqual(described(node, "cleanup.policy"), ("delete", OF_TOPIC))
             (altered,) = alter([ConfigResource("topic", "orders", **change)]).values()
             altered.result()
-            (described,) = admin.describe_configs([ConfigResource("topic", "orders")]).values()
-            self.assertEqual(described.result()["cleanup.policy"].value, "compact")
+            self.assertEqual(described(node, "cleanup.policy"), ("compact", OF_BROKER))
+
+    def test_a_raised_default_holds_from_the_start(self):
+        node = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0", LOG_RETENTION_MS=-1,
+                         LOG_RETENTION_CHECK_INTERVAL_MS=1000).start()
+        self.assertIsNone(send(client(node)))
+        lnc(node, "produce", "--topic", "own", "--data", "value")
+        restart(node, KAFKA_LOG_RETENTION_MS=1000, LANCE_RETENTION_GRACE_S=3600)
+        wait_for(lambda: described(node, "retention.ms"), equals=("1000", OF_BROKER))
+        lnc(node, "topic", "set", "own", "--max-age", "1s")
+
+        restart(node, KAFKA_LOG_RETENTION_MS=3600000, LANCE_RETENTION_GRACE_S=0)
+        wait_for(lambda: lnc(node, "consume", "--topic", "own").lines(), equals=[])
+        self.assertEqual(len(lnc(node, "consume", "--topic", "orders").lines()), 1)
+        self.assertEqual(described(node, "retention.ms"), ("3600000", OF_BROKER))
+        self.assertEqual(described(node, "retention.ms", "own"), ("1000", OF_TOPIC))
+
+        restart(node, KAFKA_LOG_RETENTION_MS=1000)
+        wait_for(lambda: lnc(node, "consume", "--topic", "orders").lines(), equals=[])
+
+    def test_lnc_creates_topics_with_the_defaults_and_copies_keep_their_values(self):
+        source = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0", NUM_PARTITIONS=2,
+                           LOG_RETENTION_HOURS=2).start()
+        made = lnc(source, "--json", "topic", "create", "orders").json_lines()[0]
+        self.assertEqual((made["partitions"], made["max_age_secs"]), (2, 7200))
+        self.assertIn("inherited", lnc(source, "topic", "describe", "orders").text)
+        lnc(source, "backup", self.root / "saved")
+        exported = lnc(source, "apply", "--export").out
+
+        target = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0", LOG_RETENTION_HOURS=1).start()
+        lnc(target, "restore", self.root / "saved")
+        lnc(target, "apply", "-", stdin=exported.replace(b"orders", b"applied"))
+        lnc(source, "apply", "-", stdin=exported)
+        for node, topic in ((target, "orders"), (target, "applied"), (source, "orders")):
+            self.assertEqual(described(node, "retention.ms", topic), ("7200000", OF_TOPIC))
+        lnc(target, "topic", "set", "orders", "--setting", "retention.ms=inherit")
+        self.assertEqual(described(target, "retention.ms"), ("3600000", OF_BROKER))
+
+    def test_without_the_key_a_topic_keeps_the_retention_of_its_creation(self):
+        node = harness.Broker(env={"LANCE_KAFKA_NUM_PARTITIONS": "2"}).start()
+        self.addCleanup(node.kill)
+        self.assertIsNone(send(client(node)))
+        made = lnc(node, "--json", "topic", "create", "plain").json_lines()[0]
+        self.assertEqual((made["partitions"], made.get("max_age_secs")), (1, None))
+        for inherits in ("false", "true"):
+            restart(node, LANCE_KAFKA_RETENTION_S=1, LANCE_KAFKA_INHERIT_DEFAULTS=inherits)
+            lnc(node, "topic", "create", inherits)  # The controller has now seen the defaults.
+            self.assertEqual(described(node, "retention.ms"), ("604800000", OF_TOPIC))
 
     def test_the_authorizer_admits_only_super_users_without_acls(self):
         node = self.node(
@@ -118,6 +190,21 @@ class KafkaConfiguration(harness.Test):
                            INTER_BROKER_LISTENER_NAME="INSIDE", **variables).launch()
                  for number, port in ports.items()]
         return [node.wait_ready() for node in nodes]
+
+    def test_three_nodes_restart_one_by_one_with_a_new_default(self):
+        nodes = self.start_three("INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT", LOG_RETENTION_HOURS=2)
+        self.assertIsNone(send(client(nodes[0])))
+
+        def hours(node):
+            told = harness.lnc("--json", "topic", "describe", "orders",
+                               server=client(node)["bootstrap.servers"])
+            return told.code == 0 and told.json_lines()[0]["max_age_secs"] // 3600
+
+        for node, configured, inherited in ((nodes[0], 3, 3), (nodes[1], 3, 3), (nodes[0], 1, 3),
+                                            (nodes[1], 1, 2), (nodes[2], 1, 1)):
+            restart(node, KAFKA_LOG_RETENTION_HOURS=configured)
+            wait_for(lambda: [hours(each) for each in nodes], equals=[inherited] * 3)
+        self.assertTrue(any("topic_defaults_differ" in node.log() for node in nodes))
 
     def test_three_combined_nodes_with_sasl(self):
         from confluent_kafka.admin import AdminClient
@@ -147,6 +234,60 @@ class KafkaConfiguration(harness.Test):
                                                "ssl.ca.location": made.path("ca.crt")}))
         self.assertIn("insecure = false", run(node, "--print-config")[1])
         self.assert_hides_password(node)
+
+    def test_a_node_certificate_without_the_host_stops_only_a_configuration_of_kafka(self):
+        made = certificates.Certificates(str(self.root))
+        made.make("node", made.authority("ca"), names="DNS:other")
+        cure = "issue it with IP:127.0.0.1"
+        tls = (f'[tls]\ncert = "{made.path("node.crt")}"\nkey = "{made.path("node.key")}"\n'
+               f'ca = "{made.path("ca.crt")}"\n')
+        own = clusters.Cluster(more=tls, each=lambda _: {"secure": True})[1]
+        self.addCleanup(own.kill)
+        code, text = run(own, "--check")
+        self.assertEqual((code, cure in text), (0, True), text)
+        self.assertIn(cure, " ".join(run(own, "doctor")[1].split()))
+        self.assert_logged(f"peer_certificate_rejected .*{cure}", own.launch())
+        self.assertTrue(own.running())
+
+        (self.root / "node.pem").write_text(
+            (self.root / "node.key").read_text() + (self.root / "node.crt").read_text())
+        ports = clusters.free_ports(3)
+        node = self.node(
+            NODE_ID=0, LISTENERS=f"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[0]}",
+            CONTROLLER_QUORUM_VOTERS=",".join(f"{at}@127.0.0.1:{port}" for at, port in enumerate(ports)),
+            LISTENER_SECURITY_PROTOCOL_MAP="CONTROLLER:SSL",
+            SSL_KEYSTORE_LOCATION=self.root / "node.pem", SSL_TRUSTSTORE_LOCATION=made.path("ca.crt"))
+        for words in (("--check",), ()):
+            code, text = run(node, *words)
+            self.assertEqual((code, cure in text), (2, True), text)
+
+    def test_the_certificates_in_bitnamis_folder_serve_tls(self):
+        folder = self.root / "opt/bitnami/kafka/config/certs"
+        folder.mkdir(parents=True)
+        made = certificates.Certificates(str(self.root))
+        made.make("client", made.authority("ca"))
+        made.make("server", "ca")
+        for name, file in (("keystore.pem", "server.crt"), ("keystore.key", "server.key"),
+                           ("truststore.pem", "ca.crt")):
+            (folder / f"kafka.{name}").write_text((self.root / file).read_text())
+        node = self.node(CFG_LISTENERS="SSL://127.0.0.1:0", TLS_TYPE="PEM")
+        node.wrapper = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" /opt && exec "$@"',
+                        str(self.root / "opt")]
+        if harness.run(*node.wrapper, node.binary, "--version").code != 0:
+            self.skipTest("this user cannot make a mount namespace")
+        self.assertIsNone(send(client(node.start()) | {
+            "security.protocol": "SSL", "ssl.ca.location": made.path("ca.crt"),
+            "ssl.certificate.location": made.path("client.crt"),
+            "ssl.key.location": made.path("client.key")}))
+        self.assertIn('client_auth = "required"', run(node, "--print-config")[1])
+
+    def test_a_new_group_waits_for_the_initial_rebalance_delay(self):
+        node = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0", GROUP_INITIAL_REBALANCE_DELAY_MS=4500)
+        clients = Endpoint(client(node.start())["bootstrap.servers"])
+        self.addCleanup(clients.disconnect)
+        began = time.monotonic()
+        clients.join("g", "orders")
+        self.assertGreater(time.monotonic() - began, 4.4)  # The default is 3 s.
 
     def test_a_directory_of_kafka_stays_untouched(self):
         node = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0")

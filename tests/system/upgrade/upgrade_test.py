@@ -15,7 +15,7 @@ import threading
 import time
 import unittest
 
-from tests.kafka import attached_clients
+from tests.kafka import attached_clients, topic_requests
 from tests.system.groups import group_test
 from tests.system.lib import busy_partitions, clusters, harness
 from tests.system.lib.waiting import wait_for
@@ -652,6 +652,48 @@ class Lineage(harness.Test):
         self.command("cluster", "upgrade", "--finish")
         self.restore_from_bucket()
         self.command("topic", "describe", TOPIC)
+
+
+@unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")
+class TopicDefaults(harness.Test):
+    """Only topics from after the finish inherit. Earlier ones keep the default of their creation."""
+
+    def start(self, binary, seconds):
+        if self.node.running():
+            end(self.node, kill=False)
+        self.node.binary, self.node.env = binary, {"LANCE_KAFKA_RETENTION_S": str(seconds)}
+        if binary == harness.program("lance"):
+            self.node.env["LANCE_KAFKA_INHERIT_DEFAULTS"] = "true"
+        self.node.start()
+
+    def create(self, name):
+        made = topic_requests.create_topics(self.node.address(), [topic_requests.new_topic(name)])
+        self.assertEqual(made[0][1], 0, made)
+
+    def retention(self, name):
+        return self.node.lnc("--json", "topic", "describe", name).json_lines()[0]["max_age_secs"]
+
+    def test_topics_inherit_after_the_finish(self):
+        if released_level() not in range(KAFKA_LEVEL, 6):
+            self.skipTest("the released version has no Kafka clients, or inherits too")
+        old, new = released("lance"), harness.program("lance")
+        self.node = harness.Broker()
+        self.addCleanup(self.node.kill)
+        self.start(old, 5000)
+        self.create("released")
+        self.start(new, 4000)
+        self.create("unfinished")
+        told = self.node.lnc("topic", "set", "released", "--setting", "retention.ms=inherit")
+        self.assertIn("lnc cluster upgrade --finish", told.errors)
+        self.start(old, 3000)
+        self.assertEqual(self.retention("unfinished"), 4000)
+
+        self.start(new, 2000)
+        self.assertEqual(self.node.lnc("cluster", "upgrade", "--finish").code, 0)
+        self.create("finished")
+        self.start(new, 1000)
+        wait_for(lambda: self.retention("finished"), equals=1000)
+        self.assertEqual((self.retention("released"), self.retention("unfinished")), (5000, 4000))
 
 
 if __name__ == "__main__":

@@ -133,6 +133,16 @@ TEST_CASE("apply: deletes only the kinds that --prune names") {
         "~t settings.\"flush.ms\" = \"1\" -> default;");
 }
 
+TEST_CASE("apply: a value of the file becomes the topic's own, and other ones stay inherited") {
+  auto current = parsed(topic_with("max_age = '7d'\nsettings.segment.ms = 5"));
+  current.topics.at("t").inherited = {"retention.ms", "segment.ms"};
+  const auto plan = [&](const char* lines) {
+    return plan_apply(parsed(topic_with(lines)), current, {"settings"}, "token:root").value();
+  };
+  CHECK(plan("").empty());
+  CHECK(plan("max_age = '7d'").at(0).policy == wire::topic_policy{.max_age_secs = 604'800});
+}
+
 TEST_CASE("apply: marks the changes of a topic that delete data") {
   const auto deletes = [](const char* wanted, const char* current) {
     return changes(topic_with(wanted), topic_with(current)).ends_with("!;");
