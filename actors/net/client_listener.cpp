@@ -9,6 +9,25 @@
 
 namespace lance::actors {
 
+namespace {
+
+bool has_named_listeners(const nodes_seen::node& node) noexcept {
+  return node.listeners && !node.listeners->empty();
+}
+
+// Returns whether a response that names each node's first listener is right for this listener.
+bool is_first_on_all_nodes(const client_listener& listener, node_id self,
+                           const nodes_seen& nodes) noexcept {
+  if (nodes.list.empty()) // A node forwards requests before it has read the table of nodes.
+    return listener.login == listener_login::optional &&
+           listener.name == config::default_listener_name;
+  return std::ranges::all_of(nodes.list, [&](const nodes_seen::node& each) {
+    return listener.address_of(each.id, self, nodes) == each.address;
+  });
+}
+
+} // namespace
+
 std::vector<std::string_view> client_listener::offered_mechanisms(bool encrypted) const {
   if (login == listener_login::none)
     return {};
@@ -34,7 +53,12 @@ std::string_view client_listener::address_of(node_id node, node_id self,
   if (node == self && !alone && login != listener_login::optional)
     return advertised;
   const auto* found = nodes.find(node);
-  return found != nullptr ? found->address_on(name) : std::string_view{};
+  // The table has only the address of a node's first listener. Until the node has named its
+  // listeners, that address may belong to any of them.
+  if (found == nullptr ||
+      (!found->listeners && std::ranges::any_of(nodes.list, has_named_listeners)))
+    return {};
+  return found->address_on(name);
 }
 
 std::optional<std::string> client_listener::readdressed(wire::command request, byte_view response,
@@ -43,9 +67,7 @@ std::optional<std::string> client_listener::readdressed(wire::command request, b
   using wire::command;
   if ((request != command::hello && request != command::describe_topic &&
        request != command::describe_cluster) ||
-      this == &inner_listener || std::ranges::none_of(nodes.list, [](const auto& each) {
-        return each.listeners && !each.listeners->empty();
-      }))
+      this == &inner_listener || is_first_on_all_nodes(*this, self, nodes))
     return std::nullopt;
   if (request == command::hello) {
     auto hello = wire::decode_hello_reply(response);

@@ -4,6 +4,7 @@
 
 import json
 import os
+import re
 
 from tests.kafka import raw_line
 from tests.system.lib import clusters, harness
@@ -99,6 +100,8 @@ class MissingGroups(oauth_test.WithIssuer):
             self.assertEqual((told.code, json.loads(told.text)["cause"]), (REFUSED, cause))
             path = f"/api/access/check?identity=token:sso:{user}&name=orders"
             self.assertIn(cause, self.http(path, self.secret)[1])
+            self.assert_logged(f"event=audit identity=token:sso:{user} .* acl=.*Group:sso:contractors"
+                               f".* groups=\"?group:sso:{re.escape(group)}", self.broker)
         check = ("acl", "check", "User:sso:new", "produce", "orders")
         self.assertIn("--member-of", self.told(*check).errors)
         self.assertEqual(self.told(*check, "--member-of", "sso:contractors").code, REFUSED)

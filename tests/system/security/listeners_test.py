@@ -20,9 +20,9 @@ def connect(address):
     return lwp.Client((host, int(port)))
 
 
-def brokers_at(address, *settings, seconds=20):
+def brokers_at(address, *settings, seconds=20, topic=None):
     """Returns the addresses in a Metadata response, or None if the client gets none."""
-    done = subprocess.run(["kcat", "-LJ", "-m", str(seconds), "-b", address,
+    done = subprocess.run(["kcat", "-LJ", "-m", str(seconds), "-b", address, *(("-t", topic) if topic else ()),
                            *(f"-X{each}" for each in settings)], capture_output=True, check=False)
     return None if done.returncode else {each["name"] for each in json.loads(done.stdout)["brokers"]}
 
@@ -66,6 +66,43 @@ class Addresses(harness.Test):
         with connect(address) as client:
             for each in wait_for(lambda: client.command(HELLO, hello).json().get("leaders")):
                 self.assertEqual(each["address"], expected[each["node"]])
+
+    def test_a_node_that_starts_gives_no_address_of_a_node_that_is_down(self):
+        cluster = clusters.Cluster(each=lambda _: {"env": {"LANCE_LISTENER_OUTSIDE_BIND": "127.0.0.1:0"}})
+        # The table of nodes has this address, but it is not that of the listener CLIENTS.
+        cluster[3].env |= {"LANCE_NETWORK_BIND": "", "LANCE_LISTENER_INSIDE_BIND": cluster[3].server}
+        with cluster:
+            self.assertEqual(cluster[1].lnc("topic", "create", "t", "--partitions=3").code, 0)
+            cluster.kill([3])
+            cluster.restart([1])
+            for name in ("CLIENTS", "OUTSIDE"):
+                expected = {number: address_of(cluster[number], name) for number in (1, 2)}
+
+                def listed(known=expected):
+                    seen = brokers_at(known[1], topic="t") or set()
+                    self.assertLessEqual(seen, set(known.values()))
+                    return seen
+
+                wait_for(listed, equals=set(expected.values()))
+                told = wait_for(
+                    lambda at=expected[1]: harness.lnc("--json", "cluster", "status", server=at).json_lines(),
+                    lambda lines: lines and lines[0].get("cluster"))
+                self.assertEqual({each["id"]: each["client"] for each in told[0]["cluster"]["nodes"]},
+                                 expected | {3: ""})
+
+    def test_a_listener_with_alone_shows_one_broker_that_serves_all_partitions(self):
+        address = f"127.0.0.1:{clusters.free_ports(1)[0]}"
+        cluster = clusters.Cluster(each=lambda _: {"env": {"LANCE_LISTENER_ONE_BIND": "127.0.0.1:0"}})
+        cluster[2].env |= {"LANCE_LISTENER_ONE_BIND": address, "LANCE_LISTENER_ONE_ALONE": "true",
+                           "LANCE_LISTENER_ONE_ADVERTISED": address}
+        with cluster:
+            self.assertEqual(cluster[1].lnc("topic", "create", "t", "--partitions=3").code, 0)
+            wait_for(lambda: brokers_at(cluster[2].server), equals={node.server for node in cluster})
+            self.assertEqual(brokers_at(address), {address})
+            for partition in range(3):
+                subprocess.run(["kcat", "-P", "-b", address, "-t", "t", "-p", str(partition)],
+                               input=b"line\n", check=True, timeout=60)
+            self.assertEqual(cluster[1].lnc("consume", "--topic", "t").lines(), ["line"] * 3)
 
     def test_a_node_on_all_addresses_advertises_its_host_among_the_peers(self):
         hosts = ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
