@@ -66,15 +66,6 @@ std::string lnc_command(std::string_view verb, std::string_view name, std::strin
   return lnc_command(verb, std::initializer_list<std::string_view>{name}, options);
 }
 
-// The option --lost takes any number of values. The parser takes the first `--` for their end, and
-// only a second one for the end of all options.
-std::string lnc_recovering_move(std::string_view partition, std::string_view nodes,
-                                std::string_view lost) {
-  return lnc_command(
-      "cluster move", {partition, nodes},
-      std::string{"--lost "}.append(lost).append(looks_like_option(partition) ? " --" : ""));
-}
-
 bool safe_to_paste(std::string_view line) noexcept {
   while (!line.empty()) {
     const auto first = first_character(line);

@@ -30,10 +30,6 @@ namespace lance::runtime {
 [[nodiscard]] std::string lnc_command(std::string_view verb, std::string_view name,
                                       std::string_view options = {});
 
-/// Returns `lnc cluster move PARTITION NODES --lost LOST`. Commas divide the ids of nodes.
-[[nodiscard]] std::string lnc_recovering_move(std::string_view partition, std::string_view nodes,
-                                              std::string_view lost);
-
 /// Tells whether a terminal passes the line to its shell as it is shown. A terminal acts on control
 /// characters before the shell sees any quotes. Bytes that are not UTF-8, and the character U+FFFD
 /// that replaces them in JSON, would make the line name something else.

@@ -57,7 +57,9 @@ struct acknowledgements_query {
 
 struct acknowledgement_list {
   std::vector<acknowledgement> rows{};
+  std::uint64_t now_ms = 0; ///< The node's clock gives the ages of the rows. 0 before 0.6.0.
   static void layout(auto& self, auto& io) {
+    io("now_ms", self.now_ms, {.sparse = true});
     io("acknowledgements", self.rows, {.count_max = acknowledgements_max});
   }
 };

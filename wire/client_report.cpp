@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "wire/clock_shift.hpp"
+
 namespace lance::wire {
 
 bool contains_query(std::string_view text, std::string_view query) noexcept {
@@ -27,6 +29,25 @@ void select_topics(client_flow& flow, const client_query& query) {
     flow.topics.resize(query.topics_max);
     flow.more_topics = true;
   }
+}
+
+void move_to_clock(client_report& report, std::uint64_t now_ms) noexcept {
+  const clock_shift shift{report.now_ms, now_ms};
+  const auto move = [&](auto& first_and_last) {
+    shift.apply(first_and_last.first_ms);
+    shift.apply(first_and_last.last_ms);
+  };
+  shift.apply(report.now_ms);
+  for (auto& client : report.clients) {
+    move(client);
+    move(client.throttled);
+    move(client.last_error.times);
+    for (auto* flow : {&client.writes, &client.reads})
+      for (auto& topic : flow->topics)
+        shift.apply(topic.last_ms);
+  }
+  for (auto& refusal : report.refusals)
+    move(refusal.times);
 }
 
 } // namespace lance::wire

@@ -251,5 +251,7 @@ struct client_report {
 [[nodiscard]] bool contains_query(std::string_view text, std::string_view query) noexcept;
 /// Orders the topics of a flow, and cuts their list, as client_query::topics_max says.
 void select_topics(client_flow& flow, const client_query& query);
+/// Moves all times to a clock that shows `now_ms`, and keeps their ages (clock_shift.hpp).
+void move_to_clock(client_report& report, std::uint64_t now_ms) noexcept;
 
 } // namespace lance::wire

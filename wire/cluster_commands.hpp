@@ -121,6 +121,10 @@ struct cluster_log {
   std::uint64_t leaderless_secs = 0;
   /// The replicas before an unfinished move that changes their number.
   std::vector<node_id> previous{};
+  /// Nodes that still count for the partition, although it is no longer placed on them, and those
+  /// of them whose loss an operator has declared. Servers before 0.6.0 tell neither.
+  std::vector<node_id> leaving{};
+  std::vector<node_id> lost{};
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);
     io("partition", self.partition);
@@ -137,6 +141,8 @@ struct cluster_log {
     io("damaged", self.damaged, {.sparse = true, .count_max = topic_replicas_max});
     io("leaderless_secs", self.leaderless_secs, {.sparse = true});
     io("previous", self.previous, {.sparse = true, .count_max = topic_replicas_max});
+    io("leaving", self.leaving, {.sparse = true});
+    io("lost", self.lost, {.sparse = true});
   }
   friend bool operator==(const cluster_log&, const cluster_log&) = default;
 };

@@ -37,7 +37,7 @@ constexpr std::array inert_setting_rows{
     inert_settings{"segment.index.bytes", own_file_layout},
     inert_settings{"segment.jitter.ms", own_file_layout},
     inert_settings{"unclean.leader.election.enable",
-                   "a partition without a majority waits for lnc cluster move --lost"},
+                   "a partition without a majority waits for lnc cluster recover"},
 };
 
 constexpr std::uint64_t integer_setting_max = std::numeric_limits<std::int32_t>::max();

@@ -224,8 +224,9 @@ inline constexpr std::string_view groups_share = "groups";
 inline constexpr std::string_view transactional_ids_share = "transactional_ids";
 inline constexpr std::string_view producers_share = "producers";
 inline constexpr std::string_view partitions_share = "partitions";
+inline constexpr std::string_view connections_share = "connections";
 
-/// The user of a share is a topic, or the groups or transactional ids whose names begin alike.
+/// The user of a share is a topic, or the groups, ids or clients whose names begin alike.
 struct share_user {
   std::string name{}; ///< The name is that of the largest of them.
   std::string prefix{};
@@ -243,9 +244,11 @@ struct share_symptoms {
   std::string kind{};
   std::uint32_t percent = 0;
   std::optional<share_user> user{}; ///< The largest user is left out if the caller may not see it.
+  std::optional<std::uint64_t> age_ms{}; ///< The share has been nearly full for so long.
   static void layout(auto& self, auto& io) {
     io("kind", self.kind);
     io("percent", self.percent);
+    io("age_ms", self.age_ms, {.sparse = true});
     io("user", self.user, {.sparse = true});
   }
 };

@@ -96,6 +96,7 @@ result<std::string> report_clients(const client_table& table, const report_call&
       if (each.times.last_ms >= since_ms &&
           any_contains({each.address, each.user, each.client_id, each.reason}, query->text))
         report.refusals.push_back(std::move(each));
+  wire::move_to_clock(report, table.wall_ms());
   return std::string{as_text(wire::to_bytes(report))};
 }
 

@@ -16,7 +16,7 @@ const runtime::clock& clock_of_clients() noexcept {
 }
 
 void count_occurrences(wire::occurrences& times, std::uint64_t count, std::uint64_t now_ms) {
-  if (now_ms > times.last_ms + client_table::episode_pause_ms || now_ms < times.last_ms)
+  if (now_ms > times.last_ms + client_table::episode_pause_ms)
     times = {};
   times.add({count, now_ms, now_ms});
 }
@@ -191,6 +191,11 @@ void client_table::refuse(wire::client_refusal refusal) {
   refusals_.push_back(std::move(refusal));
 }
 
+void client_table::note_silent(std::uint16_t lane, connection_counts by_address) {
+  const std::scoped_lock lock{guard_};
+  silent_[lane].swap(by_address);
+}
+
 // -- readers ---------------------------------------------------------------------------------
 
 void client_table::scan(const std::function<std::size_t(const client_entry&)>& copy,
@@ -250,6 +255,24 @@ std::vector<wire::client_key> client_table::connected_keys(std::uint64_t within_
       },
       [] {});
   return keys;
+}
+
+client_table::connection_counts client_table::connection_holders() const {
+  connection_counts found;
+  scan(
+      [&](const client_entry& each) -> std::size_t {
+        const auto& key = *each.key;
+        if (each.connections > 0)
+          found[(key.client_id.empty() ? key.identity : key.client_id) + " at " + key.address] +=
+              each.connections;
+        return 0;
+      },
+      [] {});
+  const std::scoped_lock lock{guard_};
+  for (const auto& [lane, by_address] : silent_)
+    for (const auto& [address, count] : by_address)
+      found["(no request) at " + address] += count;
+  return found;
 }
 
 std::vector<wire::client_refusal> client_table::refusals() const {

@@ -63,7 +63,10 @@ class client_table {
 
   client_table();
   /// The clock outlives the table.
-  explicit client_table(const runtime::clock& clock) : clock_(clock) {}
+  explicit client_table(const runtime::clock& clock)
+      : clock_(clock), origin_ns_(clock.wall_ns() - clock.steady_ns()) {}
+
+  using connection_counts = std::map<std::string, std::uint64_t>;
 
   /// Makes the connection one of this client's. Its previous client, if it has one, is forgotten
   /// unless there is something to remember: connections name themselves in several steps.
@@ -73,6 +76,8 @@ class client_table {
   void disconnect(client_activity& connection);
   /// The table sets the refusal's times.
   void refuse(wire::client_refusal refusal);
+  /// Replaces the lane's connections that have sent no request, by address.
+  void note_silent(std::uint16_t lane, connection_counts by_address);
 
   /// Calls `take` for each client in the order of their keys, without holding the lock. With
   /// `troubled_since_ms` a client needs an error or throttling since then.
@@ -81,12 +86,18 @@ class client_table {
                        const access_book* for_groups = nullptr) const;
   /// The list also has the clients that have disconnected less than `within_ms` ago.
   [[nodiscard]] std::vector<wire::client_key> connected_keys(std::uint64_t within_ms = 0) const;
+  /// Returns the open connections by `NAME at ADDRESS`.
+  [[nodiscard]] connection_counts connection_holders() const;
   /// Tells whether a client of Kafka's protocol has used the advertised address since the start.
   [[nodiscard]] bool has_served_kafka() const noexcept { return served_kafka_; }
   [[nodiscard]] change_authors& authors() noexcept { return authors_; }
   /// Returns the oldest refusal first.
   [[nodiscard]] std::vector<wire::client_refusal> refusals() const;
-  [[nodiscard]] std::uint64_t now_ms() const noexcept { return clock_.wall_ns() / ms_in_ns; }
+  /// The table's times begin as the wall clock's, and do not follow its steps, so ages stay right.
+  [[nodiscard]] std::uint64_t now_ms() const noexcept {
+    return (origin_ns_ + clock_.steady_ns()) / ms_in_ns;
+  }
+  [[nodiscard]] std::uint64_t wall_ms() const noexcept { return clock_.wall_ns() / ms_in_ns; }
 
  private:
   struct moment {
@@ -106,6 +117,7 @@ class client_table {
             const std::function<void()>& pause) const;
 
   const runtime::clock& clock_;
+  const std::uint64_t origin_ns_;
   std::atomic<bool> served_kafka_{false};
   change_authors authors_;
   mutable std::mutex guard_;
@@ -113,6 +125,7 @@ class client_table {
   std::list<client_entry*> disconnected_; ///< The first entry has been disconnected longest.
   std::size_t topics_ = 0;
   std::list<wire::client_refusal> refusals_;
+  std::map<std::uint16_t, connection_counts> silent_; ///< The key is the network lane.
 };
 
 } // namespace lance::actors

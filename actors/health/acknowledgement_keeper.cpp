@@ -89,6 +89,7 @@ result<std::string> acknowledgement_keeper::list(const report_call& call) const 
     return fail(errc::invalid_request);
   const std::scoped_lock lock{guard_};
   auto found = table_.find(query->problems);
+  found.now_ms = clock_.wall_ns() / ms_in_ns;
   if (!call.rights.has(cluster::rights::describe_access))
     for (auto& each : found.rows) {
       each.by = "(hidden)";

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/auth/certificate_watch.hpp"
+#include "actors/clients/client_table.hpp"
 #include "actors/net/own_node.hpp"
 #include "actors/shard/retention_holds.hpp"
 #include "runtime/memory_shares.hpp"
@@ -134,10 +135,11 @@ void add_group_warnings(wire::node_symptoms& to, const lag_book::groups& groups,
 
 symptom_reporter::symptom_reporter(client::dialer own_node, const lag_book& lags,
                                    const runtime::metrics_registry& metrics,
-                                   const share_board& shares, remote_reporter& remote,
-                                   const retention_holds& holds, replica_source replicas)
+                                   const share_board& shares, const client_table& clients,
+                                   remote_reporter& remote, const retention_holds& holds,
+                                   replica_source replicas)
     : own_node_(std::move(own_node)), lags_(lags), metrics_(metrics), shares_(shares),
-      remote_(remote), holds_(holds), ask_replicas_(std::move(replicas)) {}
+      clients_(clients), remote_(remote), holds_(holds), ask_replicas_(std::move(replicas)) {}
 
 void symptom_reporter::sample() {
   const std::lock_guard lock{mutex_};
@@ -146,6 +148,10 @@ void symptom_reporter::sample() {
     disk_low_since_ms_.reset();
   else if (!disk_low_since_ms_)
     disk_low_since_ms_ = now_ms;
+  const auto full = full_shares();
+  std::erase_if(full_since_ms_, [&](const auto& each) { return !full.contains(each.first); });
+  for (const auto& [kind, fill] : full)
+    full_since_ms_.try_emplace(kind, now_ms);
   if (now_ms - sampled_ms_ < symptom_interval_ms)
     return;
   sampled_ms_ = now_ms;
@@ -180,7 +186,7 @@ result<std::string> symptom_reporter::report(const report_call& call) {
     found.certificate = {call.visible.has_all_topics() ? certificate_watch::first_to_expire() : "",
                          left < 0, static_cast<std::uint64_t>(std::abs(left))};
   if (!query->all_groups && query->group.empty()) {
-    add_shares(found, call.visible);
+    add_shares(found, call);
     add_warnings(found, call);
     found.remote = remote_.symptoms(call);
   } else if (!query->group.empty() && call.visible.has_group(query->group)) {
@@ -234,42 +240,62 @@ void symptom_reporter::add_warnings(wire::node_symptoms& to, const report_call& 
   }
 }
 
-void symptom_reporter::add_shares(wire::node_symptoms& to, const visible_names& visible) {
-  const auto add = [&](std::string_view kind, double fill,
-                       const std::optional<wire::share_user>& user, bool may_see) {
-    if (fill >= runtime::share_warning)
-      to.shares.push_back({std::string{kind}, static_cast<std::uint32_t>(fill * 100),
-                           may_see ? user : std::nullopt});
-  };
+std::map<std::string_view, double> symptom_reporter::full_shares() const {
+  const auto now = shares_.read();
+  std::map<std::string_view, double> fills{
+      {wire::groups_share, now.groups},
+      {wire::transactional_ids_share, now.transactional_ids},
+      {wire::producers_share, metrics_.value(runtime::gauge::share_of_producers)},
+      {wire::partitions_share, now.partitions},
+      {wire::connections_share, metrics_.value(runtime::gauge::connection_saturation)}};
+  std::erase_if(fills, [](const auto& each) { return each.second < runtime::share_warning; });
+  return fills;
+}
+
+void symptom_reporter::add_shares(wire::node_symptoms& to, const report_call& call) {
   const auto now = shares_.read();
   to.keeps_groups = now.keeps_groups;
-  add(wire::groups_share, now.groups, now.group_user,
-      now.group_user && visible.has_group(now.group_user->name));
-  add(wire::transactional_ids_share, now.transactional_ids, now.id_user,
-      now.id_user && visible.has_transaction(now.id_user->name));
-  const double producers = metrics_.value(runtime::gauge::share_of_producers);
-  if (std::max(producers, now.partitions) < runtime::share_warning)
-    return;
-  const std::lock_guard lock{topics_mutex_};
-  find_topic_users();
-  add(wire::producers_share, producers, most_producers_,
-      most_producers_ && visible.has(most_producers_->name));
-  add(wire::partitions_share, now.partitions, most_partitions_,
-      most_partitions_ && visible.has(most_partitions_->name));
+  for (const auto& [kind, fill] : full_shares()) {
+    std::optional<wire::share_user> user;
+    if (kind == wire::groups_share) {
+      if (now.group_user && call.visible.has_group(now.group_user->name))
+        user = now.group_user;
+    } else if (kind == wire::transactional_ids_share) {
+      if (now.id_user && call.visible.has_transaction(now.id_user->name))
+        user = now.id_user;
+    } else if (kind != wire::connections_share) {
+      user = topic_user(kind, call.visible);
+    } else if (call.rights.has(cluster::rights::describe_access)) {
+      const auto holders = clients_.connection_holders();
+      user_tally tally;
+      for (const auto& [name, count] : holders)
+        tally.add(name, count);
+      user = tally.largest();
+    }
+    const std::lock_guard lock{mutex_};
+    const auto since_ms = full_since_ms_.try_emplace(kind, symptom_clock_ms()).first->second;
+    to.shares.push_back({std::string{kind}, static_cast<std::uint32_t>(fill * 100), user,
+                         symptom_clock_ms() - since_ms});
+  }
 }
 
 // A node with very many replicas may answer late. The next report then takes that answer.
-void symptom_reporter::find_topic_users() {
+std::optional<wire::share_user> symptom_reporter::topic_user(std::string_view share,
+                                                             const visible_names& visible) {
+  const std::lock_guard lock{topics_mutex_};
   if (const auto now_ms = symptom_clock_ms(); !replicas_.valid() && now_ms >= replicas_due_ms_) {
     replicas_due_ms_ = now_ms + topic_users_kept_ms;
     replicas_ = ask_replicas_();
   }
-  if (!replicas_.valid() || replicas_.wait_for(storage_patience) != std::future_status::ready)
-    return;
-  const auto all = replicas_.get();
-  most_partitions_ = heaviest_topic(all, [](const partition_facts&) { return std::uint64_t{1}; });
-  most_producers_ =
-      heaviest_topic(all, [](const partition_facts& each) { return each.facts.producers; });
+  // Both shares together wait no longer than the caller does.
+  if (replicas_.valid() && replicas_.wait_for(storage_patience / 2) == std::future_status::ready) {
+    const auto all = replicas_.get();
+    most_partitions_ = heaviest_topic(all, [](const partition_facts&) { return std::uint64_t{1}; });
+    most_producers_ =
+        heaviest_topic(all, [](const partition_facts& each) { return each.facts.producers; });
+  }
+  const auto& user = share == wire::producers_share ? most_producers_ : most_partitions_;
+  return user && visible.has(user->name) ? user : std::nullopt;
 }
 
 void symptom_reporter::add_largest_topic(wire::disk_symptoms& disk,

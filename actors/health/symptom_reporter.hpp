@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <future>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -19,6 +20,7 @@
 
 namespace lance::actors {
 
+class client_table;
 class retention_holds;
 
 class symptom_reporter {
@@ -32,7 +34,8 @@ class symptom_reporter {
   /// All references outlive the reporter.
   symptom_reporter(client::dialer own_node, const lag_book& lags,
                    const runtime::metrics_registry& metrics, const share_board& shares,
-                   remote_reporter& remote, const retention_holds& holds, replica_source replicas);
+                   const client_table& clients, remote_reporter& remote,
+                   const retention_holds& holds, replica_source replicas);
 
   /// All sources must be added before the first report.
   void add_source(warning_source source) { sources_.push_back(std::move(source)); }
@@ -45,16 +48,19 @@ class symptom_reporter {
 
  private:
   void add_largest_topic(wire::disk_symptoms& disk, const visible_names& visible) const;
-  void add_shares(wire::node_symptoms& to, const visible_names& visible);
+  [[nodiscard]] std::map<std::string_view, double> full_shares() const;
+  void add_shares(wire::node_symptoms& to, const report_call& call);
   void add_warnings(wire::node_symptoms& to, const report_call& call) const;
   void add_key_samples(wire::node_symptoms& to, const report_call& call, bool with_keys);
-  void find_topic_users();
+  [[nodiscard]] std::optional<wire::share_user> topic_user(std::string_view share,
+                                                           const visible_names& visible);
 
   const client::dialer own_node_;
   key_sampler keys_{own_node_};
   const lag_book& lags_;
   const runtime::metrics_registry& metrics_;
   const share_board& shares_;
+  const client_table& clients_;
   remote_reporter& remote_;
   const retention_holds& holds_;
   const replica_source ask_replicas_;
@@ -68,6 +74,7 @@ class symptom_reporter {
   std::uint64_t sampled_ms_ = 0;
   ack_trend acks_;
   std::optional<std::uint64_t> disk_low_since_ms_;
+  std::map<std::string_view, std::uint64_t> full_since_ms_;
 };
 
 } // namespace lance::actors

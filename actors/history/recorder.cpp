@@ -10,6 +10,7 @@
 #include "actors/history/queries.hpp"
 #include "actors/history/reports.hpp"
 #include "actors/net/own_node.hpp"
+#include "client/admin/clients.hpp"
 #include "client/admin/node_reports.hpp"
 #include "runtime/background_thread.hpp"
 #include "runtime/log.hpp"
@@ -194,21 +195,47 @@ void recorder::note_node(const std::string& text) {
 
 // A node that fails to answer is asked again after the next sample, from the same cursor.
 void recorder::copy_from_peers() {
+  const auto own_step = clocks_.own_step(store_.now_ms(), store_.steady_ms());
+  for (auto& each : copied_)
+    each = shifted(each, own_step);
   const auto until_ms = store_.now_ms() + clock_skew_max_ms;
-  std::erase_if(copied_, [&](const cursor& each) { // The wall clock may have been set back.
-    return std::max(std::ranges::max(each.sampled_ms), each.changed_us / 1000) > until_ms;
-  });
+  std::erase_if(
+      copied_, [&](const cursor& each) { // The clock may have been set back while stopped.
+        return std::max(std::ranges::max(each.sampled_ms), each.changed_us / 1000) > until_ms;
+      });
+  const auto peers = tables_.peers(true);
+  if (peers.empty())
+    return;
+  client::admin own{to_own_node(own_node_, std::chrono::seconds{5})};
+  // A page has no present time, and its format is released. Each report of clients has one.
+  const auto asked_ms = store_.steady_ms();
+  const auto seen = client::list_clients(own, {.troubled_secs = 1, .refusals_only = true}, peers);
+  if (!seen)
+    return;
+  if (store_.steady_ms() - asked_ms <= std::uint64_t{wire::report_delay_ms})
+    clocks_.measure(seen->clocks_ahead_ms, copied_);
+  std::map<std::int64_t, std::vector<node_id>> by_offset;
+  for (const auto& [node, measured_ms] : seen->clocks_ahead_ms)
+    by_offset[clocks_.ahead_ms(node)].push_back(node);
+  const auto end_ns = clock_.steady_ns() + copy_time_max_ns;
+  for (auto& [ahead_ms, nodes] : by_offset)
+    copy_pages(own, std::move(nodes), ahead_ms, end_ns);
+}
+
+void recorder::copy_pages(client::admin& own, std::vector<node_id> asked, std::int64_t ahead_ms,
+                          std::uint64_t end_ns) {
+  const wire::clock_shift to_theirs{ahead_ms};
+  auto until_ms = store_.now_ms() + clock_skew_max_ms;
+  to_theirs.apply(until_ms);
   auto relayed = tables_.peers(false);
   if (!recovered_)
     relayed.push_back(store_.self());
-  client::admin own{to_own_node(own_node_, std::chrono::seconds{5})};
-  const auto end_ns = clock_.steady_ns() + copy_time_max_ns;
-  for (auto asked = tables_.peers(true); !asked.empty() && clock_.steady_ns() < end_ns;) {
+  while (!asked.empty() && clock_.steady_ns() < end_ns) {
     page_query query{until_ms};
     for (const auto node : asked)
-      query.own.push_back(cursor_of(copied_, node));
+      query.own.push_back(shifted(cursor_of(copied_, node), to_theirs));
     for (const auto node : relayed)
-      query.relayed.push_back(cursor_of(copied_, node));
+      query.relayed.push_back(shifted(cursor_of(copied_, node), to_theirs));
     const auto reports = client::ask_nodes(
         own, {std::string{page_report_kind}, std::string{as_text(wire::to_bytes(query))},
               std::exchange(asked, {}), copy_time_max_ns / ms_in_ns});
@@ -222,6 +249,7 @@ void recorder::copy_from_peers() {
         asked.push_back(each.node);
       else
         recovered_ = true;
+      shift(*read, wire::clock_shift{-ahead_ms});
       advance(copied_, *read);
       keep(*std::move(read));
     }
@@ -264,9 +292,8 @@ std::string recorder::notice() const {
   for (const auto node : tables_.peers(true))
     if (clock_.steady_ns() > started_ns_ + copy_overdue_ms * ms_in_ns &&
         newest_ms(node) + copy_overdue_ms < store_.now_ms())
-      return node_title(node) +
-             " is missing from the newest values: it has just started, is "
-             "overloaded, has a wrong clock, or runs with console.enabled = false";
+      return node_title(node) + " is missing from the newest values: it has just started, is "
+                                "overloaded, or runs with console.enabled = false";
   const std::scoped_lock lock{guard_};
   if (save_error_.empty())
     return {};

@@ -17,6 +17,7 @@
 #include "actors/clients/report_service.hpp"
 #include "actors/history/history_file.hpp"
 #include "actors/history/meters.hpp"
+#include "actors/history/peer_clocks.hpp"
 #include "client/net/connector.hpp"
 #include "client/net/wakeup.hpp"
 #include "storage/node/data_dir.hpp"
@@ -62,6 +63,9 @@ class recorder {
   void note_own_changes();
   void note_node(const std::string& text);
   void copy_from_peers();
+  /// The clocks of the nodes are all so far ahead of this node's.
+  void copy_pages(client::admin& own, std::vector<node_id> asked, std::int64_t ahead_ms,
+                  std::uint64_t end_ns);
   void keep(page read);
   [[nodiscard]] bool keeps_level_5() const noexcept;
   [[nodiscard]] bool is_upgraded() const noexcept;
@@ -82,7 +86,8 @@ class recorder {
   process_state state_;
   std::vector<wire::client_key> clients_;
   bool disk_full_ = false;
-  std::vector<cursor> copied_;
+  std::vector<cursor> copied_; ///< The cursors have times of this node's clock, as the store has.
+  peer_clocks clocks_;
   /// Other nodes have returned the samples that this node could not save before its restart.
   bool recovered_ = false;
 

@@ -6,6 +6,7 @@
 #include "storage/format/layout.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/move_throttles.hpp"
+#include "wire/producer_expiration.hpp"
 
 namespace lance::actors {
 
@@ -42,6 +43,8 @@ open_log log_config_of(const node_log_options& node, const cluster::topic& topic
   if (auto groups = wire::kept_groups(settings); !groups.empty())
     config.kept = std::make_shared<const kept_partition>(
         kept_partition{topic.id, row.partition, topic.name, std::move(groups)});
+  if (const auto ms = wire::shortened_producer_expiration_ms(settings))
+    config.producer_expiration_ns = *ms * ms_in_ns;
   return config;
 }
 

@@ -51,6 +51,7 @@ struct open_log {
   std::uint64_t cookie = 0;
   group_policy group{};
   std::shared_ptr<const kept_partition> kept{}; ///< With null, retention waits for no group.
+  std::optional<std::uint64_t> producer_expiration_ns{}; ///< Only if the topic has shortened it.
 };
 /// To ingestion: the log exists but is not open, and this is what its writers are told until it is:
 /// log_opening (it is being recovered) or io_failed (it could not be opened).
@@ -143,6 +144,14 @@ struct drop_before {
 struct shard_idle {};
 /// Upkeep to storage: each log gives up what its policy says.
 struct enforce_retention {};
+/// Storage to ingestion, every few seconds: these logs have a shortened expiration of producers.
+struct expire_producers {
+  struct shortened {
+    log_id log;
+    std::uint64_t expiration_ns = 0;
+  };
+  std::vector<shortened> logs;
+};
 /// Storage to ingestion: nothing more goes into the log's active segment, whether or not a batch
 /// follows; `segment_ended` answers behind all runs of it.
 struct end_segment {
@@ -291,6 +300,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::metadata_routes)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::node_ready)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::shard_idle)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::enforce_retention)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::expire_producers)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::end_segment)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::segment_ended)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::disk_changed)

@@ -29,8 +29,9 @@ namespace lance::actors {
 
 /// Why a log answers the first batch of a producer with errc::throttled.
 inline constexpr std::string_view too_many_producers =
-    "too many idempotent producers within an hour: they have an eighth of node.memory_bytes, and "
-    "one partition has at most 1,000,000; reuse producers";
+    "too many idempotent producers within an hour (an eighth of node.memory_bytes, 1,000,000 per "
+    "partition); reuse producers. The topic setting lance.producer.id.expiration.ms frees them "
+    "sooner, but a later retry may then be stored twice";
 
 /// To a frame whose payload is above the limit of the node, or of strangers to it. `node` names
 /// another one than the client speaks with; empty: that one.

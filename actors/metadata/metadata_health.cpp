@@ -5,6 +5,7 @@
 
 #include "actors/messages/group_logs.hpp"
 #include "cluster/health/loss_findings.hpp"
+#include "cluster/health/recovery_advice.hpp"
 #include "cluster/health/wording.hpp"
 #include "cluster/metadata/replication_factor.hpp"
 #include "cluster/metadata/topic_retention.hpp"
@@ -24,6 +25,15 @@ constexpr const char* hidden_name = "(hidden)";
 constexpr std::uint64_t judged_again_after = 20;
 /// A new leader of `__meta` has the reports of all leaders within this time.
 constexpr std::uint64_t report_patience_secs = 10;
+
+// A command with `hidden_name` would fail. The remedy keeps the steps that precede the command.
+void omit_hidden_command(std::string& remedy) {
+  const auto name = remedy.find(hidden_name);
+  if (name == std::string::npos)
+    return;
+  remedy.erase(std::min(remedy.rfind("lnc ", name), name));
+  remedy += "ask a user who may describe all topics, to whom cluster health shows the command";
+}
 
 bool is_trouble(std::string_view state) noexcept {
   return state == "fenced" || state == "damaged" || state == "corrupt" || state == "not_open" ||
@@ -165,8 +175,7 @@ void metadata_actor::health_part::watch_majority() {
                  {{"seconds", majority_.missing_secs(now_ns)},
                   {"meaning", "topics cannot change, and consumer groups may have no coordinator, "
                               "until enough of the other nodes run"},
-                  {"remedy", "start the other nodes. If they are lost for good, stop this one and "
-                             "run: lance new-cluster --data-dir " +
+                  {"remedy", cluster::advice_without_controller(facts(false)) + " --data-dir " +
                                  runtime::shell_word(actor_.directory_.path())}});
 }
 
@@ -190,6 +199,7 @@ wire::cluster_node metadata_actor::health_part::row_of(const cluster::node_row& 
     row.condition->transaction.reset();
     row.condition->compaction.reset();
     row.condition->listeners.clear();
+    row.condition->topic_defaults.clear();
   }
   for (const auto& [log, placed] : actor_.contents_.places.logs())
     row.replicas += placed.on(node.id) ? 1 : 0;
@@ -216,6 +226,8 @@ wire::cluster_log metadata_actor::health_part::row_of(const cluster::log_placeme
   row.partition = placed.partition;
   row.replicas = placed.replicas;
   row.previous = placed.previous;
+  row.leaving = placed.leaving;
+  row.lost = placed.lost;
   if (const auto* topic = actor_.contents_.topics.find(placed.topic)) {
     row.topic = topic->name;
     row.mode = topic->policy.mode;
@@ -376,8 +388,6 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
     if (topic != nullptr && wire::compaction_switch_of(topic->policy.settings).value_or(false))
       facts.compaction.compacted_logs.push_back(all.logs.size());
     all.logs.push_back(row_of(placed));
-    if (!placed.leaving.empty())
-      facts.moving[log] = {placed.leaving, placed.lost};
     if (!with_names)
       all.logs.back().topic = hidden_name;
   }
@@ -415,6 +425,9 @@ const cluster::health_report& metadata_actor::health_part::judged(bool with_name
                     std::back_inserter(known.report.findings));
   if (with_names)
     ages_.note(known.report.findings, now_ns / s_in_ns);
+  else
+    for (auto& each : known.report.findings)
+      omit_hidden_command(each.remedy);
   ages_.fill(known.report.findings, now_ns / s_in_ns);
   known.at_ns = actor_.clock_.steady_ns();
   known.took_ns = runtime::thread_cpu_ns() - cpu_before_ns;

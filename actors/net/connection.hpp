@@ -115,6 +115,9 @@ struct client_notes {
   /// them than LWP.
   bool wide_fetches = false;
   bool inner = false; ///< this node speaks with itself
+  /// The node was full (connection_reserve.hpp), and the client has not yet said that it is `lnc`.
+  /// Any request but a login or that Hello ends the connection.
+  bool on_probation = false;
   const client_listener* listener = &inner_listener;
   bool encrypted = false;
   bool zero_copy_send = false;

@@ -46,6 +46,12 @@ bool renews_login(const wire::frame_header& header) noexcept {
          (kind == frame_kind::control && wire::command_of(header) == wire::command::authenticate);
 }
 
+bool introduces_client(const wire::frame_header& header) noexcept {
+  const auto code = wire::command_of(header);
+  return wire::classify(header) == frame_kind::control &&
+         (code == wire::command::authenticate || code == wire::command::hello);
+}
+
 } // namespace
 
 std::unique_ptr<client_protocol> begin_lwp(std::byte first, connection& on, protocol_host& host,
@@ -146,6 +152,10 @@ bool lwp_protocol::refuse_too_large() {
 }
 
 bool lwp_protocol::dispatch(received_bytes& from) {
+  if (line_.client.on_probation && !introduces_client(assembler_.header())) {
+    line_.close();
+    return true;
+  }
   // A client retries after a closed connection, and gives up after a refusal.
   if (line_.request_ns() >= line_.client.login_ends_ns && !renews_login(assembler_.header())) {
     if (!line_.replies().empty())

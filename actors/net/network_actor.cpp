@@ -20,6 +20,7 @@
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/messages/state_messages.hpp"
+#include "actors/net/connection_reserve.hpp"
 #include "actors/net/issuer_question.hpp"
 #include "actors/net/socket_ends.hpp"
 #include "actors/net/vanished.hpp"
@@ -304,13 +305,17 @@ void network_actor::accepted(entrance& at, std::int32_t socket_or_error) {
     home_lane().arm(*this, now_ns_ + accept_again_ns);
     return;
   }
-  if (draining_ || !options_.places->try_take(1)) {
-    if (!draining_) {
-      report_node_full(socket_or_error);
-      press(true);
-    }
+  if (draining_) {
     ::close(socket_or_error);
     metrics_.add(counter::errors_backpressure);
+    return;
+  }
+  const bool reserved = !options_.places->try_take(1);
+  if (reserved)
+    press(true);
+  if (reserved && !make_room_in_reserve()) {
+    report_node_full(peer_end(socket_or_error).host);
+    ::close(socket_or_error);
     return;
   }
   ask_when_silent(socket_or_error, pressed_ ? asking::pressed : asking::usual);
@@ -319,9 +324,42 @@ void network_actor::accepted(entrance& at, std::int32_t socket_or_error) {
     ::setsockopt(socket_or_error, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   }
   if (begin(free_connection(), socket_or_error, *at.listener))
-    count_in();
-  else
+    count_in(reserved);
+  else if (!reserved)
     options_.places->give_back(1);
+}
+
+// A closed connection keeps its descriptor until the kernel has returned its operations.
+bool network_actor::make_room_in_reserve() {
+  if (reserved_.size() < reserved_connections)
+    return true;
+  if (reserved_.size() >= 2 * reserved_connections)
+    return false;
+  using standing = reserve_holder::standing;
+  std::vector<connection*> open;
+  std::vector<reserve_holder> holders;
+  for (auto* each : reserved_)
+    if (const auto& client = each->client; each->open()) {
+      open.push_back(each);
+      holders.push_back({client.on_probation     ? standing::unknown
+                         : client.who == nullptr ? standing::lnc
+                                                 : standing::lnc_with_login,
+                         client.stranger.address, client.begun_ns});
+    }
+  if (open.size() >= reserved_connections)
+    open[displaced_holder(holders)]->close();
+  return true;
+}
+
+// The name gives no rights. It keeps applications out, which then try another node.
+bool network_actor::end_probation(connection& of) {
+  if (of.client.id != "lnc" && of.client.activity.library != "lnc") {
+    of.close();
+    return false;
+  }
+  of.client.on_probation = false;
+  metrics_.add(counter::connections);
+  return true;
 }
 
 // The node is full, or no longer: those who have vanished are to give their places back soon.
@@ -350,10 +388,15 @@ connection& network_actor::free_connection() {
 }
 
 // The one that free_connection() gave has begun.
-void network_actor::count_in() {
+void network_actor::count_in(bool reserved) {
+  auto& fresh = free_connection();
   free_.pop_back();
   ++client_count_;
-  metrics_.add(counter::connections);
+  fresh.client.on_probation = reserved;
+  if (reserved)
+    reserved_.push_back(&fresh);
+  else
+    metrics_.add(counter::connections);
   metrics_.set(gauge::connections_active, client_count_);
 }
 
@@ -413,7 +456,9 @@ void network_actor::ended(connection& which) {
   report_end(which);
   logins_.uncount(which);
   count_memory(which);
-  if (!which.client.inner)
+  if (which.client.on_probation)
+    report_node_full(which.client.stranger.address, which.client.id);
+  if (std::erase(reserved_, &which) == 0 && !which.client.inner)
     options_.places->give_back(1);
   if (memory_.plain != nullptr) {
     auto& secure = *secure_[which.number()];
@@ -444,12 +489,16 @@ void network_actor::expired(std::uint64_t now_ns) {
     if (each->sweep(now_ns, options_.idle_timeout_ns, wanted))
       metrics_.add(counter::errors_timeout);
   close_idle_kafka_clients();
+  for (auto* each : std::vector{reserved_})
+    if (each->client.on_probation && now_ns - each->client.begun_ns > stranger_limit_ns)
+      each->close();
   report_stalls();
   for (auto& each : connections_) {
     count_memory(*each);
     if (each->open())
       report_activity(*each);
   }
+  report_silent_connections();
   requests_.report();
   record_batches_.release_memory();
   if (auto* ring = home_lane().io().ring())
@@ -583,6 +632,8 @@ std::unique_ptr<client_protocol> network_actor::begin_protocol(connection& which
     protocol_fault(wire::verdict::bad_magic);
     report_unknown_protocol(which, first);
   }
+  if (which.client.on_probation && which.client.activity.protocol == wire::spoken_protocol::kafka)
+    return nullptr;
   return begun;
 }
 
@@ -726,6 +777,8 @@ bool network_actor::request(connection& from, const client_frame& frame) {
   }
   if (code == wire::command::hello) {
     note_hello(from, payload);
+    if (from.client.on_probation && !end_probation(from))
+      return true;
     if (answer_issuer_question(from, payload, book()))
       return true;
   }

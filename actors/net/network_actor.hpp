@@ -231,7 +231,11 @@ class network_actor final : public runtime::resident_actor<>,
   bool resume_secure(bool fed);
   [[nodiscard]] bool begin(connection& fresh, int socket, const client_listener& listener);
   [[nodiscard]] connection& free_connection();
-  void count_in();
+  void count_in(bool reserved);
+  /// Returns false if the reserve cannot take a further connection now.
+  [[nodiscard]] bool make_room_in_reserve();
+  /// Closes a connection on probation unless its Hello was that of `lnc`, and returns false then.
+  [[nodiscard]] bool end_probation(connection& of);
   void press(bool on);
   [[nodiscard]] bool empty() const noexcept { return client_count_ + inner_count_ == 0; }
   void serve_node(const inner_connection& what);
@@ -274,7 +278,8 @@ class network_actor final : public runtime::resident_actor<>,
   void report_end(connection& of);
   void report_refusal(const connection& of, std::string reason, std::string_view message,
                       std::string_view user = {});
-  void report_node_full(int socket);
+  void report_node_full(std::string address, std::string client_id = {});
+  void report_silent_connections();
   void report_unknown_protocol(const connection& of, std::byte first);
   void report_denial(connection& of, std::string_view request, const cluster::needed_right* right,
                      std::string_view name, permission why);
@@ -387,8 +392,9 @@ class network_actor final : public runtime::resident_actor<>,
   std::vector<std::uint32_t> free_;
   std::vector<connection*> active_;
   std::vector<connection*> working_;
-  std::vector<connection*> hungry_; // wait for buffers or messages
-  std::vector<std::byte> joined_;   // a compressed frame in one piece
+  std::vector<connection*> reserved_; // These have none of the node's places.
+  std::vector<connection*> hungry_;   // wait for buffers or messages
+  std::vector<std::byte> joined_;     // a compressed frame in one piece
   std::uint32_t assembly_waiters_ = 0;
   std::uint64_t replies_wanted_until_ns_ = 0; // readers wait for reply buffers
   std::uint32_t budget_seen_ = 0;       // the least that was left when a connection went hungry

@@ -4,7 +4,6 @@
 
 #include "actors/clients/client_table.hpp"
 #include "actors/net/network_actor.hpp"
-#include "actors/net/socket_ends.hpp"
 #include "cluster/security/acl_words.hpp"
 #include "wire/control_json.hpp"
 #include "wire/denial_text.hpp"
@@ -34,7 +33,7 @@ void network_actor::report_activity(connection& of) {
   auto& activity = of.client.activity;
   if (activity.empty())
     return;
-  if (options_.clients == nullptr || of.client.inner)
+  if (options_.clients == nullptr || of.client.inner || of.client.on_probation)
     return activity.clear();
   // A connection whose token has ended stays with its client, where its errors belong.
   if (knows(of)) {
@@ -72,9 +71,24 @@ void network_actor::report_refusal(const connection& of, std::string reason,
                               .message = std::string{message}});
 }
 
-void network_actor::report_node_full(int socket) {
+// A connection that has sent no request belongs to no client of the table.
+void network_actor::report_silent_connections() {
+  if (options_.clients == nullptr)
+    return;
+  client_table::connection_counts by_address;
+  if (options_.places->fill() >= runtime::share_warning)
+    for (const auto& each : connections_)
+      if (const auto& client = each->client;
+          each->open() && client.activity.entry == nullptr && !client.inner && !client.on_probation)
+        ++by_address[client.stranger.address];
+  options_.clients->note_silent(options_.number, std::move(by_address));
+}
+
+void network_actor::report_node_full(std::string address, std::string client_id) {
+  metrics_.add(runtime::counter::errors_backpressure);
   if (options_.clients != nullptr)
-    options_.clients->refuse({.address = peer_end(socket).host,
+    options_.clients->refuse({.address = std::move(address),
+                              .client_id = std::move(client_id),
                               .reason = "node_full",
                               .message = "the node has reached network.max_connections"});
 }

@@ -77,8 +77,9 @@ class log_replica final : private cluster::replica_owner {
   void make_room() { replica_->make_room(); }
   [[nodiscard]] bool holds_buffer() const noexcept { return replica_->holds_buffer(); }
   /// See storage::producer_table::forget_silent().
-  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
-    replica_->forget_silent_producers(steady_ns, rows_left);
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left,
+                               std::uint64_t expiration_ns) {
+    replica_->forget_silent_producers(steady_ns, rows_left, expiration_ns);
   }
   /// The files are closed; with `deleted`, what is not written yet is dropped. Over when ended().
   void end(std::optional<storage::disposal> deleted);

@@ -253,11 +253,33 @@ void log_upkeep::enforce_retention() {
       storage::producer_table::rows_to_search(shard_.options.storage.producer_bytes_max);
   for (auto& [id, log] : shard_.logs) {
     enforce_retention(log);
-    if (log.ends() || shard_.closing || log.files == nullptr)
-      continue;
-    log.files->forget_silent_producers(shard_.now_ns(), rows_left);
-    log.replica.forget_silent_producers(shard_.now_ns(), rows_left);
+    forget_producers(log, rows_left, storage::producer_table::keep_ns);
   }
+}
+
+void log_upkeep::forget_producers(shard_log& log, std::size_t& rows_left,
+                                  std::uint64_t expiration_ns) {
+  if (log.ends() || shard_.closing || log.files == nullptr)
+    return;
+  log.files->forget_silent_producers(shard_.now_ns(), rows_left, expiration_ns);
+  log.replica.forget_silent_producers(shard_.now_ns(), rows_left, expiration_ns);
+}
+
+// Rejected producers wait for this memory, so it does not depend on the interval of retention.
+void log_upkeep::expire_producers_early(std::uint64_t now_ns) {
+  constexpr std::uint64_t interval_ns = 2 * s_in_ns;
+  if (now_ns < next_expiration_ns_)
+    return;
+  next_expiration_ns_ = now_ns + interval_ns;
+  auto rows_left = storage::producer_table::rows_per_round;
+  expire_producers message;
+  for (auto& [id, log] : shard_.logs)
+    if (const auto expiration_ns = log.config.producer_expiration_ns) {
+      forget_producers(log, rows_left, *expiration_ns);
+      message.logs.push_back({log.id, *expiration_ns});
+    }
+  if (!message.logs.empty())
+    shard_.send(shard_.routes.ingestion, std::move(message));
 }
 
 void log_upkeep::change_retention(shard_log& log, const storage::retention_policy& wanted) {
@@ -505,6 +527,7 @@ void log_upkeep::tick(std::uint64_t now_ns) {
   if (now_ns >= next_extents_ns_)
     note_extents();
   end_graces(now_ns);
+  expire_producers_early(now_ns);
   std::erase_if(ending_, [&](log_id id) {
     auto* const log = shard_.find(id);
     if (log == nullptr || log->retention.ending == nullptr)

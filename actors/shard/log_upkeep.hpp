@@ -66,10 +66,13 @@ class log_upkeep {
   void propose_start(shard_log& log, batch_number start, start_reason reason);
   void commit_start(shard_log& log, batch_number start);
   void end_graces(std::uint64_t now_ns);
+  void forget_producers(shard_log& log, std::size_t& rows_left, std::uint64_t expiration_ns);
+  void expire_producers_early(std::uint64_t now_ns);
 
   shard_context& shard_;
   std::uint64_t next_grace_end_ns_ = never_ns; // of the retentions that were shortened
   std::uint64_t next_extents_ns_ = 0;
+  std::uint64_t next_expiration_ns_ = 0;
   std::set<log_id> ending_; // Logs with a tiering_end.
   event_limit deletions_announced_;
   event_limit holds_abandoned_;

@@ -146,7 +146,15 @@ caf::behavior shard_ingestion::start() {
             storage::producer_table::rows_to_search(options_.storage.producer_bytes_max);
         const auto now_ns = host_.clock().steady_ns();
         for (auto& [id, slot] : logs_)
-          slot.appender.forget_silent_producers(now_ns, rows_left);
+          slot.appender.forget_silent_producers(now_ns, rows_left,
+                                                storage::producer_table::keep_ns);
+      },
+      [this](const expire_producers& what) {
+        auto rows_left = storage::producer_table::rows_per_round;
+        const auto now_ns = host_.clock().steady_ns();
+        for (const auto& [log, expiration_ns] : what.logs)
+          if (const auto found = logs_.find(log.value); found != logs_.end())
+            found->second.appender.forget_silent_producers(now_ns, rows_left, expiration_ns);
       },
       [this](const end_segment& wanted) {
         auto found = logs_.find(wanted.log.value);
@@ -460,7 +468,8 @@ void shard_ingestion::answer_judged(log_slot& slot, const incoming_batch& batch,
                     {"bytes", storage::producer_table::bytes_of_all()},
                     {"limit", options_.storage.producer_bytes_max},
                     {"remedy", "reuse producers, or give the node more memory (node.memory_bytes); "
-                               "a producer is forgotten after an hour of silence"},
+                               "a producer is forgotten after an hour of silence, and lnc cluster "
+                               "health says how to shorten that"},
                     {"suppressed", told->held_back}});
     break;
   }

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "runtime/clock.hpp"
 #include "wire/byte_layout.hpp"
 
 namespace lance::client {
@@ -70,7 +71,7 @@ void merge_refusal(wire::client_refusal& to, wire::client_refusal more, node_id 
 } // namespace
 
 cluster_clients merge_client_reports(std::vector<wire::node_report> reports,
-                                     const wire::client_query& query) {
+                                     const wire::client_query& query, std::uint64_t now_ms) {
   cluster_clients all;
   std::map<wire::client_key, wire::client_info> clients;
   std::map<std::tuple<std::string, std::string, std::string>, wire::client_refusal> refusals;
@@ -85,6 +86,9 @@ cluster_clients merge_client_reports(std::vector<wire::node_report> reports,
           {each.node, wire::report_status::failed, "the node's report cannot be decoded"});
       continue;
     }
+    now_ms = now_ms == 0 ? report->now_ms : now_ms;
+    all.clocks_ahead_ms[each.node] = static_cast<std::int64_t>(report->now_ms - now_ms);
+    wire::move_to_clock(*report, now_ms);
     all.now_ms = std::max(all.now_ms, report->now_ms);
     all.own_only = all.own_only || report->own_only;
     all.truncated = all.truncated || report->truncated;
@@ -117,17 +121,20 @@ cluster_clients merge_client_reports(std::vector<wire::node_report> reports,
   return all;
 }
 
-outcome<cluster_clients> list_clients(admin& servers, const wire::client_query& query) {
+outcome<cluster_clients> list_clients(admin& servers, const wire::client_query& query,
+                                      std::vector<node_id> nodes) {
   const auto too_long = [](const auto& text) { return text.size() > wire::client_text_bytes_max; };
   if (too_long(query.text) || std::ranges::any_of(query.topics, too_long))
     return refuse(errc::invalid_request, "a search text or topic name has at most 255 bytes");
   if (query.topics.size() > wire::queried_topics_max)
     return refuse(errc::invalid_request, "a search for clients names at most 200 topics");
   auto reports = ask_nodes(servers, {.kind = std::string{wire::clients_report_kind},
-                                     .query = std::string{as_text(wire::to_bytes(query))}});
+                                     .query = std::string{as_text(wire::to_bytes(query))},
+                                     .nodes = std::move(nodes)});
   if (!reports)
     return tl::unexpected{std::move(reports.error())};
-  return merge_client_reports(*std::move(reports), query);
+  return merge_client_reports(*std::move(reports), query,
+                              runtime::real_clock{}.wall_ns() / ms_in_ns);
 }
 
 outcome<std::optional<wire::client_info>>

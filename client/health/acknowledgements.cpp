@@ -1,11 +1,12 @@
 #include "client/health/acknowledgements.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "client/admin/node_reports.hpp"
+#include "runtime/clock.hpp"
 #include "runtime/shell_word.hpp"
+#include "wire/clock_shift.hpp"
 
 namespace lance::client {
 
@@ -105,7 +106,12 @@ std::vector<wire::acknowledgement> ask_acknowledgements(admin& servers,
   for (const auto& each : *reports)
     if (auto list = wire::decode_acknowledgement_list(as_bytes(each.body));
         list && each.status == wire::report_status::ok)
-      std::ranges::move(list->rows, std::back_inserter(rows));
+      for (auto& row : list->rows) {
+        const wire::clock_shift shift{list->now_ms, runtime::real_clock{}.wall_ns() / ms_in_ns};
+        shift.apply(row.time_ms);
+        shift.apply(row.until_ms);
+        rows.push_back(std::move(row));
+      }
   return rows;
 }
 

@@ -174,6 +174,9 @@ constexpr error_wording fenced_producer_wording{
 
 constexpr std::array error_wordings{
     fenced_producer_wording,
+    error_wording{"INVALID_TIMESTAMP", "sends records whose timestamps are rejected",
+                  "A possible cause is a wrong clock, of the client or of a node.",
+                  "Compare both clocks, and the topic's message.timestamp.*.max.ms."},
     error_wording{"INCONSISTENT_GROUP_PROTOCOL", "shares no assignor with its group",
                   "The members of a group need a common assignor, and the same kind of protocol.",
                   "Give the client the partition.assignment.strategy and group.protocol of the "

@@ -14,7 +14,6 @@
 #include "client/health/remote_problems.hpp"
 #include "client/health/share_problems.hpp"
 #include "client/records/units.hpp"
-#include "wire/byte_layout.hpp"
 
 namespace lance::client {
 
@@ -55,11 +54,9 @@ std::vector<node_id> responsive_nodes(const diagnosis& seen) {
 }
 
 cluster_clients ask_clients(admin& servers, const wire::client_query& query, diagnosis& to) {
-  auto listed = ask_nodes(servers, {.kind = std::string{wire::clients_report_kind},
-                                    .query = std::string{as_text(wire::to_bytes(query))},
-                                    .nodes = responsive_nodes(to)});
+  auto listed = list_clients(servers, query, responsive_nodes(to));
   if (listed)
-    return merge_client_reports(std::move(*listed), query);
+    return *std::move(listed);
   to.symptoms.notices.push_back("The clients could not be listed: " + to_text(listed.error()));
   return {};
 }
@@ -175,13 +172,15 @@ diagnosis diagnose(const connection_options& servers, const cluster_findings& fo
                           [](const auto& each) { return each.kind.starts_with("transaction_"); }))
     open = ask_long_transactions(servers, made.symptoms.notices);
   detail_transactions(made, open);
+  // A full share is the cause of the clients' errors, so it comes first.
+  std::ranges::move(share_problems(made.symptoms, made.time_ms), std::back_inserter(made.problems));
   if (reports) {
     const auto troubled = ask_clients(server, {.troubled_secs = client_trouble_secs}, made);
+    add_wrong_clocks(made.problems, troubled.clocks_ahead_ms);
     std::ranges::move(client_problems(troubled, degraded, ask_denials(server, troubled)),
                       std::back_inserter(made.problems));
   }
   add_group_problems(made, open);
-  std::ranges::move(share_problems(made.symptoms), std::back_inserter(made.problems));
   if (found.mirrors)
     std::ranges::move(mirror_problems(*found.mirrors), std::back_inserter(made.problems));
   else

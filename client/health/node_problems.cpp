@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <set>
 #include <tuple>
 
@@ -356,6 +357,27 @@ std::vector<problem> node_problems(const cluster_findings& found, const cluster_
   advisor.add_low_disks(problems);
   advisor.add_certificates(problems, false);
   return problems;
+}
+
+void add_wrong_clocks(std::vector<problem>& to, const std::map<node_id, std::int64_t>& ahead_ms) {
+  constexpr double noticed_ms = 5'000; // A report is under way for less.
+  std::multiset<double> all;
+  for (const auto& [node, ms] : ahead_ms)
+    all.insert(static_cast<double>(ms));
+  if (all.size() % 2 == 0)
+    all.insert(0);
+  const auto usual_ms = *std::next(all.begin(), std::ssize(all) / 2);
+  for (const auto& [node, ms] : ahead_ms)
+    if (const auto more_ms = static_cast<double>(ms) - usual_ms; std::abs(more_ms) > noticed_ms) {
+      auto& made = to.emplace_back(problem_of("clock_differs", node_words({node})));
+      made.cause = "It is " +
+                   show_seconds(static_cast<std::uint64_t>(std::round(std::abs(more_ms) / 1000))) +
+                   (more_ms > 0 ? " ahead of" : " behind") +
+                   " the others. It dates records, and judges their timestamps, tokens and "
+                   "certificates.";
+      made.remedy = "Let NTP or chrony set the clocks of all nodes. The node needs no restart.";
+      made.nodes = {node};
+    }
 }
 
 problem warning_problem(const wire::warning& warning, std::uint64_t now_ms) {

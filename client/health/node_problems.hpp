@@ -15,5 +15,7 @@ namespace lance::client {
                                                  std::uint64_t now_ms);
 /// The problem has only the commands that the warning names.
 [[nodiscard]] problem warning_problem(const wire::warning& warning, std::uint64_t now_ms);
+/// Names each node whose clock differs from most. The caller's clock only breaks a tie.
+void add_wrong_clocks(std::vector<problem>& to, const std::map<node_id, std::int64_t>& ahead_ms);
 
 } // namespace lance::client

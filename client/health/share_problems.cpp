@@ -37,7 +37,12 @@ constexpr std::array share_texts{
                "At the limit new topics and partitions are rejected.",
                "Delete unused topics, add nodes and balance them, or raise node.memory_bytes or, "
                "if it is set, node.max_partitions.",
-               "Show the topics", "lnc topic list"}};
+               "Show the topics", "lnc topic list"},
+    share_text{wire::connections_share, "connections", "client",
+               "At the limit only lnc can connect.",
+               "Let the application close or reuse its connections, or raise "
+               "network.max_connections. Its restart frees them.",
+               "Show the connections of each client", "lnc client list"}};
 
 std::string share_user_sentence(const share_text& text, const wire::share_user& user) {
   const auto noun = std::string{text.user};
@@ -51,7 +56,7 @@ std::string share_user_sentence(const share_text& text, const wire::share_user& 
 }
 
 void add_share_problem(std::vector<problem>& to, const share_text& text,
-                       const cluster_symptoms& symptoms) {
+                       const cluster_symptoms& symptoms, std::uint64_t now_ms) {
   problem made{.kind = "share_fills", .remedy = std::string{text.remedy}};
   const wire::share_symptoms* fullest = nullptr;
   node_id where{};
@@ -70,23 +75,34 @@ void add_share_problem(std::vector<problem>& to, const share_text& text,
   made.title = "The share for " + std::string{text.holds} + " is " +
                std::to_string(fullest->percent) + " % full on node " + std::to_string(where.value);
   made.cause = text.when_full;
+  if (fullest->age_ms)
+    made.since_ms = now_ms - std::min(now_ms, *fullest->age_ms);
+  made.commands.push_back({std::string{text.label}, std::string{text.command}});
   if (const auto& user = fullest->user) {
     made.cause += share_user_sentence(text, *user);
     if (text.user == "topic")
       made.topics.names = {user->name};
     else if (text.user == "group")
       made.groups.names = {user->name};
+    else if (text.user == "client")
+      made.clients.names = {user->name};
+    if (text.kind == wire::producers_share) {
+      made.reach = problem_reach::writers;
+      made.commands.push_back(
+          {"If the repaired application is rejected, forget producers after a minute instead of an "
+           "hour (a later retry may be stored twice)",
+           lnc_line("topic set", user->name, "--setting lance.producer.id.expiration.ms=60000")});
+    }
   }
-  made.commands.push_back({std::string{text.label}, std::string{text.command}});
   to.push_back(std::move(made));
 }
 
 } // namespace
 
-std::vector<problem> share_problems(const cluster_symptoms& symptoms) {
+std::vector<problem> share_problems(const cluster_symptoms& symptoms, std::uint64_t now_ms) {
   std::vector<problem> problems;
   for (const auto& text : share_texts)
-    add_share_problem(problems, text, symptoms);
+    add_share_problem(problems, text, symptoms, now_ms);
   problem kept{.kind = std::string{groups_never_expire_kind},
                .severity = problem_severity::advice,
                .title = "Consumer groups never expire",

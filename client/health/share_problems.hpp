@@ -13,6 +13,7 @@ namespace lance::client {
 inline constexpr std::string_view groups_never_expire_kind = "groups_never_expire";
 
 /// Returns one problem for each kind of share, with the figures of the node where it is fullest.
-[[nodiscard]] std::vector<problem> share_problems(const cluster_symptoms& symptoms);
+[[nodiscard]] std::vector<problem> share_problems(const cluster_symptoms& symptoms,
+                                                  std::uint64_t now_ms);
 
 } // namespace lance::client

@@ -48,9 +48,6 @@ class cluster_view {
 
 /// With fewer replicas none may be missing.
 inline constexpr std::size_t replicas_to_survive = 3;
-/// A node that greets with an empty data directory has lost its replicas, which a reboot does not
-/// undo. So commands that may lose data are named as soon as an election would have ended.
-inline constexpr std::uint64_t replaced_patience_secs = 5;
 
 void find_problems(const health_facts& facts, const cluster_view* view,
                    std::vector<wire::finding>& to);

@@ -14,14 +14,13 @@ namespace lance::cluster {
 
 namespace {
 
-void add_topics_on_nodes(wire::finding& finding, const health_facts& facts,
-                         const wire::cluster_description& cluster) {
+void add_topics_on_nodes(wire::finding& finding, const wire::cluster_description& cluster) {
   const auto& nodes = finding.nodes;
   if (nodes.empty())
     return;
   std::set<std::string_view> topics;
   for (const auto& log : cluster.logs)
-    if (const auto holders = holders_of(facts, log);
+    if (const auto holders = holders_of(log);
         std::ranges::find_first_of(holders, nodes) != holders.end())
       topics.insert(log.topic);
   set_topics(finding, topics);
@@ -29,12 +28,22 @@ void add_topics_on_nodes(wire::finding& finding, const health_facts& facts,
 
 } // namespace
 
-std::vector<node_id> holders_of(const health_facts& facts, const wire::cluster_log& log) {
+std::vector<node_id> holders_of(const wire::cluster_log& log) {
+  // A server before 0.6.0 tells only the last report of the leader.
+  const auto& others = log.leaving.empty() ? log.voters : log.leaving;
   auto nodes = log.replicas;
-  if (const auto moving = facts.moving.find(log.log); moving != facts.moving.end())
-    std::ranges::copy_if(moving->second.leaving, std::back_inserter(nodes),
-                         [&](node_id node) { return !contains(moving->second.lost, node); });
+  for (const auto node : others)
+    if (!contains(nodes, node) && !contains(log.lost, node))
+      nodes.push_back(node);
+  std::ranges::sort(nodes);
   return nodes;
+}
+
+bool has_records_without(const wire::cluster_log& log, const std::vector<node_id>& lost) {
+  const auto& placed = log.leaving.size() >= log.replicas.size() ? log.leaving : log.replicas;
+  return std::ranges::any_of(log.voters.empty() ? placed : log.voters, [&](node_id node) {
+    return !contains(lost, node) && !contains(log.lost, node);
+  });
 }
 
 health_report judge(const health_facts& facts) {
@@ -54,7 +63,7 @@ health_report judge(const health_facts& facts) {
   find_held_readers(facts, report);
   for (auto& each : report.findings)
     if (facts.cluster && each.degraded)
-      add_topics_on_nodes(each, facts, *facts.cluster);
+      add_topics_on_nodes(each, *facts.cluster);
   report.stops = judge_stops(facts, view ? &*view : nullptr);
   return report;
 }

@@ -24,12 +24,6 @@ struct troubled_partition {
   std::string state; ///< as DescribeTopic names it: `fenced`, `damaged`, ...
 };
 
-/// The nodes that still count for a partition, although it is no longer placed on them.
-struct leaving_replicas {
-  std::vector<node_id> leaving;
-  std::vector<node_id> lost; ///< those of them whose loss an operator has declared
-};
-
 struct compaction_facts {
   struct blocked_replica {
     node_id node;
@@ -58,7 +52,6 @@ struct health_facts {
   std::optional<wire::unready_reason> unready = std::nullopt; ///< this node's, see its probes
   /// These nodes run on a new, empty data directory, and have not joined again yet.
   std::vector<node_id> replaced = {};
-  std::map<log_id, leaving_replicas> moving = {}; ///< for the partitions of `cluster` that have any
   std::optional<wire::stall_cause> stall = std::nullopt; ///< this node's
   std::vector<wire::held_transaction> transactions = {}; ///< Each node reports at most one.
   compaction_facts compaction = {};
@@ -75,10 +68,12 @@ struct health_facts {
   std::vector<std::string> without_retention_rule = {};
 };
 
-/// Returns the nodes that have or get a replica: the wanted ones, and those that are leaving and
-/// were not declared lost.
-[[nodiscard]] std::vector<node_id> holders_of(const health_facts& facts,
-                                              const wire::cluster_log& log);
+/// Returns the nodes that have or get a replica, in ascending order: the wanted ones, and those
+/// that are leaving and were not declared lost.
+[[nodiscard]] std::vector<node_id> holders_of(const wire::cluster_log& log);
+/// Returns false if the remaining holders may be new ones, which have no records yet.
+[[nodiscard]] bool has_records_without(const wire::cluster_log& log,
+                                       const std::vector<node_id>& lost);
 
 struct health_report {
   std::vector<wire::finding> findings; ///< worst first

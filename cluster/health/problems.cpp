@@ -114,8 +114,7 @@ class cluster_look {
     for (const auto* logs : {&cluster_.logs, &facts_.internal})
       for (const auto& log : *logs)
         if (!log.leader && !(node_is_lost && facts_.unreported.contains(log.log))) {
-          const auto [cause, remedy] = logs == &facts_.internal ? recovery.for_internal_log(log)
-                                                                : recovery.for_partition(log);
+          const auto [cause, remedy] = recovery.for_log(log);
           without.add(log, cause, remedy);
         }
     without.tell(to, "no_leader", "no leader");
@@ -294,8 +293,7 @@ class cluster_look {
  private:
   // Returns whether the previous replicas of a move still keep as many copies as the new ones will.
   [[nodiscard]] bool moves_at_full_strength(const wire::cluster_log& log) const {
-    const auto moving = facts_.moving.find(log.log);
-    return moving != facts_.moving.end() && moving->second.lost.empty() &&
+    return !log.leaving.empty() && log.lost.empty() &&
            complete_replicas(log, cluster_.nodes) >= log.replicas.size();
   }
 
@@ -330,7 +328,7 @@ class cluster_look {
 
   // Replicas are rebuilt automatically where at least two others are intact and online.
   [[nodiscard]] std::string way_to_an_intact_replica(const wire::cluster_log& log) const {
-    auto others = holders_of(facts_, log);
+    auto others = holders_of(log);
     std::erase_if(others, [&](node_id node) { return contains(log.damaged, node); });
     if (others.empty())
       return "no replica is intact: stop " + nodes_named(log.damaged) + ", " + segment_repair_steps;
@@ -369,68 +367,29 @@ void full_disks(const health_facts& facts, node_ids full, std::vector<finding>& 
         full));
 }
 
-// Returns the way out if `__meta` has lost its majority with replaced disks, and else nothing. A
-// node that is merely stopped may bring the majority back, so it is waited for as usual.
-std::string after_replaced_majority(const health_facts& facts) {
-  const auto& status = facts.status;
-  node_ids replaced;
-  node_ids intact{status.node};
-  for (const auto& [id, state] : status.peer_states) {
-    if (state != wire::peer_state::connected && !contains(facts.replaced, node_id{id}))
-      return {};
-    (state == wire::peer_state::connected ? intact : replaced).emplace_back(id);
-  }
-  if (replaced.empty())
-    return {};
-  const auto cause = nodes_named(replaced) + (replaced.size() == 1 ? " has" : " have") +
-                     " an empty data directory";
-  // The remaining nodes may just be electing a leader, which can take several rounds.
-  if (status.no_majority_secs < (status.quorum_available ? 3 : 1) * replaced_patience_secs)
-    return cause + "; wait for the leader election";
-  std::ranges::sort(intact);
-  return cause + ". If the previous data cannot be mounted again (may lose data): " +
-         (intact.size() == 1
-              ? "stop " + name_of(status.node)
-              : "stop " + nodes_named(intact) + ", choose the one with the most records") +
-         ", then run there: lance new-cluster; then add the other nodes with empty data "
-         "directories";
+node_ids absent_peers(const wire::cluster_status& status) {
+  node_ids gone;
+  for (const auto& [id, state] : status.peer_states)
+    if (state != wire::peer_state::connected)
+      gone.emplace_back(id);
+  return gone;
 }
 
 void no_majority(const health_facts& facts, std::vector<finding>& to) {
   const auto& status = facts.status;
   if (status.standalone || status.quorum_available)
     return;
-  node_ids gone;
-  for (const auto& [id, state] : status.peer_states)
-    if (state != wire::peer_state::connected)
-      gone.emplace_back(id);
-  auto stopped = gone;
-  std::erase_if(stopped, [&](node_id node) { return contains(facts.replaced, node); });
-  auto remedy = stopped.empty()
-                    ? std::string{"wait for the leader election; if it does not end, see "
-                                  "the log of the nodes"}
-                    : "start " + nodes_named(stopped) +
-                          ", or restore the network to them: until then topics cannot "
-                          "change";
-  if (auto way_out = after_replaced_majority(facts); !way_out.empty())
-    remedy = std::move(way_out);
-  else if (status.no_majority_secs >= wire::majority_patience_secs)
-    remedy += ". If the other nodes are lost for good: stop node " +
-              std::to_string(status.node.value) + ", then run there: lance new-cluster";
   to.push_back(about_nodes("no_majority",
                            "no majority: " + std::to_string(status.healthy_nodes) + " of " +
                                std::to_string(status.node_count) + " nodes are healthy",
-                           std::move(remedy), gone));
+                           advice_without_controller(facts), absent_peers(status)));
 }
 
 // The nodes of a running cluster do not connect to one that they do not know: from here they look
 // as if they were offline.
 void not_joined(const health_facts& facts, std::vector<finding>& to) {
   const auto& status = facts.status;
-  node_ids gone;
-  for (const auto& [id, state] : status.peer_states)
-    if (state != wire::peer_state::connected)
-      gone.emplace_back(id);
+  const auto gone = absent_peers(status);
   const auto id = std::to_string(status.node.value);
   to.push_back(
       about_nodes("not_joined", "waiting: node " + id + " belongs to no cluster yet",
@@ -455,16 +414,8 @@ void no_metadata_leader(const health_facts& facts, std::vector<finding>& to) {
       (status.leader && !leader_is_gone))
     return;
   // A majority of the nodes is connected, but during a repair not all of them have a vote.
-  auto remedy = after_replaced_majority(facts);
-  if (remedy.empty()) {
-    remedy = "a leader is elected within seconds; if not, start the nodes that are offline, and "
-             "see the log of the nodes";
-    if (status.no_majority_secs >= wire::majority_patience_secs)
-      remedy += ". If nodes are lost for good: stop all nodes, choose the one with the most "
-                "records, then run there: lance new-cluster";
-  }
   to.push_back(about_partitions("no_leader", "no leader: __meta/0, the cluster's metadata",
-                                std::move(remedy), {{"__meta", 0}}));
+                                advice_without_controller(facts), {{"__meta", 0}}));
 }
 
 void find_cut_links(const health_facts& facts, std::vector<finding>& to) {

@@ -1,160 +1,147 @@
 #include "cluster/health/recovery_advice.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "cluster/health/wording.hpp"
-#include "runtime/shell_word.hpp"
+#include "runtime/formats.hpp"
+#include "wire/topic_names.hpp"
 
 namespace lance::cluster {
 
 namespace {
 
 constexpr const char* elected_soon = "a leader is elected within seconds";
-constexpr const char* recover_by_move = "recover from the remaining replicas (may lose data): ";
+/// A log that cannot have a majority is given so long, because the facts may be out of date.
+constexpr std::uint64_t election_patience_secs = 5;
 
-std::string recovering_move(const std::string& name, const std::string& to,
-                            const std::string& lost) {
-  return recover_by_move + runtime::lnc_recovering_move(name, to, lost);
-}
+struct absent_nodes {
+  absent_nodes(const node_ids& gone, const node_ids& all_replaced) {
+    for (const auto node : gone)
+      (contains(all_replaced, node) ? replaced : stopped).push_back(node);
+  }
+  /// A node that greets with an empty data directory has lost its replicas, which a reboot does not
+  /// undo.
+  [[nodiscard]] bool known_loss() const noexcept { return stopped.empty() && !replaced.empty(); }
+  [[nodiscard]] std::string cause() const {
+    std::string text = stopped.empty() ? "" : nodes_named(stopped) + " offline";
+    if (!replaced.empty())
+      text += (text.empty() ? "" : ", ") + nodes_named(replaced) + " with an empty data directory";
+    return text;
+  }
+  [[nodiscard]] std::string first_step() const {
+    std::string text = stopped.empty() ? "" : "start " + nodes_named(stopped);
+    if (!replaced.empty())
+      text += (text.empty() ? "" : ", and ") +
+              ("mount the previous data of " + nodes_named(replaced) + " again");
+    return text;
+  }
+  [[nodiscard]] std::string last_resort(const std::string& loss) const {
+    const auto count = stopped.size() + replaced.size();
+    const std::string disks = count == 0   ? "disks are"
+                              : count == 1 ? "its disk is"
+                                           : "their disks are";
+    return ". Only if " + disks + " gone for good (may lose " + loss + "): ";
+  }
 
-std::string cause_of_no_leader(const node_ids& stopped, const node_ids& replaced) {
-  std::string text = stopped.empty() ? "" : nodes_named(stopped) + " offline";
-  if (!replaced.empty())
-    text += (text.empty() ? "" : ", ") + nodes_named(replaced) + " with an empty data directory";
-  return text;
-}
-
-// The remedy continues with the step that may lose data.
-std::string unless_they_return(const node_ids& stopped, const node_ids& replaced) {
-  if (!stopped.empty())
-    return "start " + nodes_named(stopped) + "; if the disks are lost, ";
-  return "if the previous data of " + nodes_named(replaced) + " cannot be mounted again, ";
-}
+  node_ids stopped;
+  node_ids replaced;
+};
 
 } // namespace
 
 recovery_advice::recovery_advice(const health_facts& facts, const cluster_view& view)
-    : facts_(facts), view_(view) {
-  if (std::ranges::all_of(facts.internal, [](const auto& log) { return log.leader.has_value(); }))
-    return;
-  for (const auto& log : view.cluster().logs)
-    with_partitions_.insert(log.replicas.begin(), log.replicas.end());
-  for (const auto& [log, replicas] : facts.moving)
-    with_partitions_.insert(replicas.leaving.begin(), replicas.leaving.end());
+    : view_(view), may_lose_all_(facts.status.formats >= runtime::recovery_level) {
+  std::set<node_id> awaited;
+  std::map<std::string, std::size_t> losses; // The values count partitions.
+  for (const auto* logs : {&view.cluster().logs, &facts.internal})
+    for (const auto& log : *logs) {
+      if (log.leader || !other_remedy(log).empty())
+        continue;
+      const auto gone = view.offline_of(electorate(log));
+      awaited.insert(gone.begin(), gone.end());
+      ++losses[logs == &facts.internal          ? "the newest offset commits and transactions"
+               : has_records_without(log, gone) ? "the newest records"
+                                                : "all records outside a bucket"];
+    }
+  std::string loss;
+  for (const auto& [what, count] : losses)
+    loss += (loss.empty() ? "" : ", and ") + what + " of " + std::to_string(count) +
+            (count == 1 ? " partition" : " partitions");
+  const node_ids gone{awaited.begin(), awaited.end()};
+  const absent_nodes absent{gone, view.replaced()};
+  recovery_ = absent.first_step() + absent.last_resort(loss) + "lnc cluster recover --lost " +
+              node_list(gone);
 }
 
-recovery_advice::advice recovery_advice::for_partition(const wire::cluster_log& log) const {
-  const auto nodes = divide(holders(log));
-  advice found{cause_of_no_leader(nodes.stopped, nodes.replaced), without_loss(log, nodes)};
-  if (!found.remedy.empty())
-    return found;
-  if (nodes.gone.empty()) // A node on an older copy of its data is online, and cannot help.
-    found.remedy = std::string{elected_soon} + "; if not, the log of " + nodes_named(nodes.online) +
-                   " says why";
-  else if (nodes.online.empty() && nodes.stopped.empty())
-    found.remedy = "no replica is left: wait until the partition is placed on another node";
-  else if (nodes.online.empty())
-    found.remedy = "start " + nodes_named(nodes.stopped) +
-                   "; if the disk is lost, start the node on an empty data directory: the "
-                   "partition then begins empty, or with what the bucket has of it";
-  else
-    found.remedy =
-        unless_they_return(nodes.stopped, nodes.replaced) +
-        recovering_move(name_of(log), node_list(new_places(log, nodes)), node_list(nodes.gone));
-  if (nodes.gone.empty() && log.voters.size() > 1)
-    found.remedy +=
-        ". If a node has lost data, stop it and " + recovering_move(name_of(log), "NODES", "NODE");
-  return found;
+recovery_advice::advice recovery_advice::for_log(const wire::cluster_log& log) const {
+  const auto other = other_remedy(log);
+  return {absent_nodes{view_.offline_of(electorate(log)), view_.replaced()}.cause(),
+          other.empty() ? recovery_ : other};
 }
 
-// Every node has a replica of the internal logs. The declaration of a loss removes the node from
-// the cluster, so the node must be drained before.
-recovery_advice::advice recovery_advice::for_internal_log(const wire::cluster_log& log) const {
-  node_ids all;
-  node_ids not_draining;
-  for (const auto& node : view_.cluster().nodes) {
-    if (node.state != wire::node_state::joining)
-      all.push_back(node.id);
-    if (node.state == wire::node_state::lost)
-      not_draining.push_back(node.id);
-  }
-  const auto nodes = divide(all);
-  advice found{cause_of_no_leader(nodes.stopped, nodes.replaced), without_loss(log, nodes)};
-  if (!found.remedy.empty())
-    return found;
-  if (nodes.gone.empty())
-    return {{}, std::string{elected_soon} + "; if not, see the log of the nodes"};
-  found.remedy = unless_they_return(nodes.stopped, nodes.replaced);
-  const auto has_partitions = [this](node_id node) { return with_partitions_.contains(node); };
-  if (!not_draining.empty())
-    found.remedy += "begin with: lnc cluster drain " + std::to_string(not_draining.front().value);
-  else if (std::ranges::any_of(nodes.gone, has_partitions))
-    found.remedy += "the partitions have to continue without " + nodes_named(nodes.gone) +
-                    " first; then the command for the consumer groups is named here";
-  else
-    found.remedy += std::string{recover_by_move} + "lnc cluster move " + name_of(log) + " " +
-                    node_list(nodes.online) + " --lost " + node_list(nodes.gone);
-  return found;
-}
-
-// Returns the remedy while it is too early to think of a loss, and else nothing.
-std::string recovery_advice::without_loss(const wire::cluster_log& log,
-                                          const electorate& nodes) const {
+std::string recovery_advice::other_remedy(const wire::cluster_log& log) const {
   if (!view_.full().empty())
     return "free disk space first: a leader needs it";
-  const bool known_loss = nodes.stopped.empty() && !nodes.replaced.empty();
-  if (log.leaderless_secs >= (known_loss ? replaced_patience_secs : wire::majority_patience_secs))
-    return {};
-  if (nodes.gone.empty() && log.voters.empty())
-    return std::string{"it is being created, or "} + elected_soon;
-  return nodes.stopped.empty() || has_majority(log) ? elected_soon
-                                                    : "start " + nodes_named(nodes.stopped);
+  const auto nodes = electorate(log);
+  const auto gone = view_.offline_of(nodes);
+  const absent_nodes absent{gone, view_.replaced()};
+  const auto& voters = log.voters.empty() ? nodes : log.voters;
+  // The voters may have changed after the last report, so a majority of them is trusted for a time.
+  const bool may_elect =
+      gone.empty() || (view_.offline_of(voters).size() * 2 < voters.size() && !absent.known_loss());
+  if (log.leaderless_secs < (may_elect ? wire::majority_patience_secs : election_patience_secs)) {
+    if (gone.empty() && log.voters.empty())
+      return std::string{"it is being created, or "} + elected_soon;
+    return may_elect || absent.stopped.empty() ? elected_soon : absent.first_step();
+  }
+  if (gone.empty()) // A node on an older copy of its data is online, and cannot help.
+    return std::string{elected_soon} + "; if not, the log of " + nodes_named(nodes) +
+           " says why. If a node has lost data, stop it, and ask again";
+  if (gone.size() == nodes.size() && absent.stopped.empty())
+    return "no replica is left: wait until the partition is placed on another node";
+  if (gone.size() == nodes.size() && !may_lose_all_)
+    return absent.first_step() + absent.last_resort("all records") +
+           "start with an empty data directory";
+  return {};
 }
 
-recovery_advice::electorate recovery_advice::divide(node_ids nodes) const {
-  std::ranges::sort(nodes);
-  nodes.erase(std::unique(nodes.begin(), nodes.end()), nodes.end());
-  electorate found;
-  found.gone = view_.offline_of(nodes);
-  for (const auto node : nodes)
-    (view_.online(node)                 ? found.online
-     : contains(view_.replaced(), node) ? found.replaced
-                                        : found.stopped)
-        .push_back(node);
-  return found;
-}
-
-// After a declared loss an election needs all of these nodes, not only the voters.
-node_ids recovery_advice::holders(const wire::cluster_log& log) const {
-  auto nodes = log.replicas;
-  if (const auto moving = facts_.moving.find(log.log); moving != facts_.moving.end())
-    nodes.insert(nodes.end(), moving->second.leaving.begin(), moving->second.leaving.end());
-  else // An older server tells only the last report of the leader.
-    nodes.insert(nodes.end(), log.voters.begin(), log.voters.end());
-  const auto lost = declared_lost(log);
-  std::erase_if(nodes, [&](node_id node) { return contains(lost, node); });
-  return nodes;
-}
-
-node_ids recovery_advice::declared_lost(const wire::cluster_log& log) const {
-  const auto moving = facts_.moving.find(log.log);
-  return moving == facts_.moving.end() ? node_ids{} : moving->second.lost;
-}
-
-bool recovery_advice::has_majority(const wire::cluster_log& log) const {
-  return view_.offline_of(log.voters).size() * 2 < log.voters.size();
-}
-
-node_ids recovery_advice::new_places(const wire::cluster_log& log, const electorate& nodes) const {
-  auto places = log.replicas;
-  std::erase_if(places, [&](node_id node) { return contains(nodes.gone, node); });
-  const auto wanted = std::max<std::size_t>(log.replicas_wanted, log.replicas.size());
-  const auto lost = declared_lost(log);
+// Every node has a replica of the internal logs.
+node_ids recovery_advice::electorate(const wire::cluster_log& log) const {
+  if (!wire::is_internal_log_name(log.topic))
+    return holders_of(log);
+  node_ids all;
   for (const auto& node : view_.cluster().nodes)
-    if (places.size() < wanted && node.connected && node.state == wire::node_state::active &&
-        !contains(places, node.id) && !contains(lost, node.id))
-      places.push_back(node.id);
-  return places.empty() ? node_ids{nodes.online.front()} : places;
+    if (node.state != wire::node_state::joining)
+      all.push_back(node.id);
+  return all;
+}
+
+// A node that is merely stopped or cut off may bring the majority back, and would then be part of
+// another cluster, so it is waited for much longer. An election can take several rounds.
+std::string advice_without_controller(const health_facts& facts) {
+  const auto& status = facts.status;
+  node_ids gone;
+  node_ids intact{status.node};
+  for (const auto& [id, state] : status.peer_states)
+    (state == wire::peer_state::connected ? intact : gone).emplace_back(id);
+  std::ranges::sort(intact);
+  const absent_nodes absent{gone, facts.replaced};
+  const auto patience_secs = absent.known_loss()
+                                 ? (status.quorum_available ? 3 : 1) * election_patience_secs
+                                 : wire::majority_patience_secs;
+  const bool waits = status.no_majority_secs < patience_secs;
+  auto text = absent.first_step();
+  if (!absent.stopped.empty())
+    text += ", or restore the network to them: until then topics cannot change";
+  if (text.empty() || (waits && (status.quorum_available || absent.stopped.empty())))
+    text = std::string{elected_soon} + "; if not, see the log of the nodes" +
+           (absent.stopped.empty() ? "" : ", and start " + nodes_named(absent.stopped));
+  if (waits)
+    return text;
+  return text + absent.last_resort("all that the remaining node lacks") + "stop " +
+         nodes_named(intact) + (intact.size() > 1 ? ", choose the one with the most records" : "") +
+         ", then run there: lance new-cluster";
 }
 
 } // namespace lance::cluster

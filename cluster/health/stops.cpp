@@ -114,14 +114,14 @@ bool others_can_lead(const wire::cluster_log& log, const cluster_view& view, nod
   });
 }
 
-void look_at(const health_facts& facts, const wire::cluster_log& log, bool internal,
-             const cluster_view& view, std::map<node_id, needed_node>& to) {
+void look_at(const wire::cluster_log& log, bool internal, const cluster_view& view,
+             std::map<node_id, needed_node>& to) {
   // The internal logs and the default topic say that they want what they have. While a disk is
   // replaced they have less than before, and get it back.
   const bool shrunk =
       !view.replaced().empty() && (internal || (log.log == log_id{0} && log.replicas.size() > 1));
   const auto possible = std::max(view.replicas_possible(log), shrunk ? view.for_replicas() : 0);
-  const auto members = log.voters.empty() ? holders_of(facts, log) : log.voters;
+  const auto members = log.voters.empty() ? holders_of(log) : log.voters;
   const auto fit = [&](node_id voter) { return view.hindrance(log, voter).empty(); };
   const auto all_fit = static_cast<std::size_t>(std::ranges::count_if(log.voters, fit));
   for (const auto node : members) {
@@ -150,7 +150,7 @@ std::map<node_id, stop_answer> judge_stops(const health_facts& facts, const clus
   std::map<node_id, needed_node> needed;
   for (const auto* logs : {&view->cluster().logs, &facts.internal})
     for (const auto& log : *logs)
-      look_at(facts, log, logs == &facts.internal, *view, needed);
+      look_at(log, logs == &facts.internal, *view, needed);
   for (const auto& node : view->cluster().nodes) {
     auto& answer = answers[node.id];
     if (!node.connected) {

@@ -142,10 +142,11 @@ class replica final : private runtime::blocking_job {
   /// replica_places::arena.
   [[nodiscard]] bool holds_buffer() const noexcept { return copies_ && copies_->holds_buffer(); }
   /// See storage::producer_table::forget_silent().
-  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
-    first_producers_.forget_silent(steady_ns, rows_left);
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left,
+                               std::uint64_t expiration_ns) {
+    first_producers_.forget_silent(steady_ns, rows_left, expiration_ns);
     if (copies_ != nullptr)
-      copies_->forget_silent_producers(steady_ns, rows_left);
+      copies_->forget_silent_producers(steady_ns, rows_left, expiration_ns);
   }
   /// As raft::unlinked().
   void unlinked(moment at, node_id node);

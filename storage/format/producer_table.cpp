@@ -181,8 +181,7 @@ bool producer_table::fits_in(std::uint64_t bytes_max) const noexcept {
 }
 
 std::size_t producer_table::rows_to_search(std::uint64_t bytes_max) noexcept {
-  constexpr std::size_t in_a_few_ms = 200'000;
-  return bytes_of_all() > bytes_max / 2 ? in_a_few_ms : 0;
+  return bytes_of_all() > bytes_max / 2 ? rows_per_round : 0;
 }
 
 producer_table::producer_table(const producer_table& other) noexcept
@@ -269,7 +268,7 @@ producer_table::stored_row& producer_table::row_of(std::uint64_t producer,
       if (found != at->rows.end())
         return *found;
       if (now_ns && size_ >= rows_kept)
-        forget_in(*at, *now_ns);
+        forget_in(*at, *now_ns, keep_ns);
       if (now_ns && size_ >= rows_max && !at->rows.empty()) {
         const auto oldest = std::ranges::min_element(at->rows, {}, [](const stored_row& row) {
           return std::pair{row.open() != nullptr, row.seen_ns};
@@ -301,45 +300,49 @@ bool producer_table::is_spare(const stored_row& row, std::uint64_t now_ns) noexc
                                now_ns - std::min(row.seen_ns, now_ns) > keep_finished_ns);
 }
 
-bool producer_table::is_silent(const stored_row& row, std::uint64_t now_ns) const noexcept {
+bool producer_table::is_silent(const stored_row& row, std::uint64_t now_ns,
+                               std::uint64_t expiration_ns) const noexcept {
   if (is_spare(row, now_ns) && producer_memory_is_scarce())
     return true;
-  return now_ns - std::min(std::max(row.seen_ns, silence_.from_ns), now_ns) > keep_ns &&
+  return now_ns - std::min(std::max(row.seen_ns, silence_.from_ns), now_ns) > expiration_ns &&
          (row.open() == nullptr || runtime::planted(runtime::plant::open_transaction_forgotten));
 }
 
 // Returns whether forget_in() would change a leaf below this node. Other nodes stay shared.
-bool producer_table::changes_by(const node& below, std::uint64_t now_ns) const noexcept {
+bool producer_table::changes_by(const node& below, std::uint64_t now_ns,
+                                std::uint64_t expiration_ns) const noexcept {
   if (below.children != nullptr)
     return std::ranges::any_of(*below.children, [&](const node_ptr& each) {
-      return each != nullptr && changes_by(*each, now_ns);
+      return each != nullptr && changes_by(*each, now_ns, expiration_ns);
     });
   return std::ranges::any_of(below.rows, [&](const stored_row& row) {
-    return row.seen_ns > now_ns || is_silent(row, now_ns);
+    return row.seen_ns > now_ns || is_silent(row, now_ns, expiration_ns);
   });
 }
 
-void producer_table::forget_in(node& leaf, std::uint64_t now_ns) {
+void producer_table::forget_in(node& leaf, std::uint64_t now_ns, std::uint64_t expiration_ns) {
   for (auto& row : leaf.rows) // of a clock that was ahead: its silence counts from now on
     row.seen_ns = std::min(row.seen_ns, now_ns);
   if (runtime::planted(runtime::plant::open_transaction_forgotten))
     for (const auto& row : leaf.rows)
-      if (row.open() != nullptr && is_silent(row, now_ns))
+      if (row.open() != nullptr && is_silent(row, now_ns, expiration_ns))
         own_transactions().end({row.open()->first, row.newest.number});
-  size_ -= std::erase_if(leaf.rows, [&](const auto& row) { return is_silent(row, now_ns); });
+  size_ -= std::erase_if(leaf.rows,
+                         [&](const auto& row) { return is_silent(row, now_ns, expiration_ns); });
   leaf.recount();
 }
 
-void producer_table::forget_all(node_ptr& below, std::uint64_t now_ns) {
-  if (below == nullptr || !changes_by(*below, now_ns))
+void producer_table::forget_all(node_ptr& below, std::uint64_t now_ns,
+                                std::uint64_t expiration_ns) {
+  if (below == nullptr || !changes_by(*below, now_ns, expiration_ns))
     return;
   auto& mine = own(below);
   if (mine.children == nullptr) {
-    forget_in(mine, now_ns);
+    forget_in(mine, now_ns, expiration_ns);
     mine.rows.shrink_to_fit();
   } else {
     for (auto& each : *mine.children)
-      forget_all(each, now_ns);
+      forget_all(each, now_ns, expiration_ns);
   }
   const auto absent = [](const node_ptr& each) { return each == nullptr; };
   if (mine.children == nullptr ? mine.rows.empty() : std::ranges::all_of(*mine.children, absent))
@@ -410,17 +413,23 @@ void producer_table::forget_overtaken(record_number first, batch_number deletion
 //
 // A file does not say whether that time leapt between its rows. Therefore the first search waits
 // for as long as clients send a batch again.
-bool producer_table::forget_silent(std::uint64_t steady_ns, std::size_t& rows_left) {
+bool producer_table::forget_silent(std::uint64_t steady_ns, std::size_t& rows_left,
+                                   std::uint64_t expiration_ns) {
   if (!silence_.quiet_ns)
     silence_.quiet_ns = steady_ns;
-  if (!silence_.search_ns)
-    silence_.search_ns = steady_ns + search_every_ns;
-  if (rows_left == 0 || steady_ns < *silence_.search_ns)
+  if (!silence_.first_ns)
+    silence_.first_ns = silence_.searched_ns = steady_ns;
+  constexpr auto searches_per_expiration = keep_ns / search_every_ns;
+  const auto due_ns = std::max(*silence_.first_ns + std::min(search_every_ns, expiration_ns),
+                               silence_.searched_ns + expiration_ns / searches_per_expiration);
+  if (rows_left == 0 || steady_ns < due_ns ||
+      (expiration_ns < keep_ns && size_ <= rows_kept && !producer_memory_is_scarce()))
     return false;
-  silence_.search_ns = steady_ns + search_every_ns;
+  silence_.searched_ns = steady_ns;
   const auto before = size_;
   rows_left -= std::min(rows_left, before);
-  forget_all(root_, silence_.last_ns + (steady_ns - std::min(*silence_.quiet_ns, steady_ns)));
+  forget_all(root_, silence_.last_ns + (steady_ns - std::min(*silence_.quiet_ns, steady_ns)),
+             expiration_ns);
   return size_ < before;
 }
 
@@ -494,7 +503,7 @@ result<> producer_table::make_room(const producer_stamp& stamp, std::uint64_t no
   if (now_ns >= silence_.looked_ns && now_ns - silence_.looked_ns < looks_apart_ns)
     return fail(errc::exhausted);
   silence_.looked_ns = now_ns;
-  forget_all(root_, now_ns);
+  forget_all(root_, now_ns, keep_ns);
   return size_ < most ? result<>{} : fail(errc::exhausted);
 }
 

@@ -18,7 +18,8 @@
 // producers that have been silent for longer than any client sends a batch again.
 //
 // All tables of the process are counted together, so that a node can bound them: at the bound a
-// leader refuses new producers. No table forgets a producer that may still send a batch again.
+// leader refuses new producers. No table forgets a producer that may still send a batch again,
+// unless an operator has shortened the expiration for its topic (wire/producer_expiration.hpp).
 //
 // Above half of the bound, tables forget the producers whose transactions have ended. Their next
 // batch needs a join, so the coordinator still fences them. Flink takes a new producer for each
@@ -186,6 +187,8 @@ class producer_table {
   static constexpr std::uint64_t row_bytes = 256;
   /// forget_silent() searches a table this long after it first saw it, and then at this interval.
   static constexpr std::uint64_t search_every_ns = 300 * s_in_ns;
+  /// One round of forget_silent() over many tables searches so many rows, in a few milliseconds.
+  static constexpr std::size_t rows_per_round = 200'000;
 
   /// While memory is scarce, a producer is forgotten so long after its marker. After the first
   /// transaction of its id it is forgotten at once.
@@ -253,7 +256,11 @@ class producer_table {
   /// calls this about once a minute with this node's steady clock, by which the silence since the
   /// last batch is measured. A search lowers `rows_left`; with 0 the table only notes the time.
   /// Returns whether it forgot a producer.
-  bool forget_silent(std::uint64_t steady_ns, std::size_t& rows_left);
+  ///
+  /// A shorter `expiration_ns` replaces keep_ns only while the node's memory is scarce or the table
+  /// has more than rows_kept. The searches are then as much more frequent.
+  bool forget_silent(std::uint64_t steady_ns, std::size_t& rows_left,
+                     std::uint64_t expiration_ns = keep_ns);
 
   /// The batch stands in the log, in the order of numbers. Also for what recovery reads, whatever
   /// it finds: the log is right. Among many, forgets some that have been silent for long.
@@ -302,10 +309,12 @@ class producer_table {
   stored_row& row_of(std::uint64_t producer, std::optional<std::uint64_t> now_ns,
                      bool is_transactional = false);
   [[nodiscard]] static bool is_spare(const stored_row& row, std::uint64_t now_ns) noexcept;
-  [[nodiscard]] bool is_silent(const stored_row& row, std::uint64_t now_ns) const noexcept;
-  [[nodiscard]] bool changes_by(const node& below, std::uint64_t now_ns) const noexcept;
-  void forget_in(node& leaf, std::uint64_t now_ns);
-  void forget_all(node_ptr& below, std::uint64_t now_ns);
+  [[nodiscard]] bool is_silent(const stored_row& row, std::uint64_t now_ns,
+                               std::uint64_t expiration_ns) const noexcept;
+  [[nodiscard]] bool changes_by(const node& below, std::uint64_t now_ns,
+                                std::uint64_t expiration_ns) const noexcept;
+  void forget_in(node& leaf, std::uint64_t now_ns, std::uint64_t expiration_ns);
+  void forget_all(node_ptr& below, std::uint64_t now_ns, std::uint64_t expiration_ns);
   void forget_early_copies();
   void forget_before(node_ptr& below, batch_number first_kept);
   void forget_overtaken(record_number first, batch_number deletion_at);
@@ -320,10 +329,11 @@ class producer_table {
     moment newest{~std::uint64_t{0}, ~std::uint64_t{0}}; ///< of all batches
     std::uint64_t from_ns = 0; ///< what elapsed time says of before has not passed: it leapt
     // For forget_silent():
-    batch_number last_batch{};                ///< the newest batch of any producer
-    std::uint64_t last_ns = 0;                ///< elapsed time of that batch
-    std::optional<std::uint64_t> quiet_ns{};  ///< steady time of the first call after that batch
-    std::optional<std::uint64_t> search_ns{}; ///< steady time of the next search
+    batch_number last_batch{};               ///< the newest batch of any producer
+    std::uint64_t last_ns = 0;               ///< elapsed time of that batch
+    std::optional<std::uint64_t> quiet_ns{}; ///< steady time of the first call after that batch
+    std::optional<std::uint64_t> first_ns{}; ///< steady time of the first call
+    std::uint64_t searched_ns = 0;           ///< steady time of the last search, or `first_ns`
   };
   silence silence_;
   /// Nodes that bear it belong to this table alone and are changed in place. Copying ends that.

@@ -88,8 +88,9 @@ class appender {
   [[nodiscard]] const producer_table& producers() const noexcept { return producers_; }
 
   /// See producer_table::forget_silent().
-  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
-    producers_.forget_silent(steady_ns, rows_left);
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left,
+                               std::uint64_t expiration_ns) {
+    producers_.forget_silent(steady_ns, rows_left, expiration_ns);
   }
 
   void set_grant(const append_grant& grant) noexcept;

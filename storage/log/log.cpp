@@ -296,8 +296,9 @@ const segment_facts& log::segment_at(std::size_t at) const noexcept {
   return core_->segments[at]->facts();
 }
 
-void log::forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
-  core_->writer.forget_silent_producers(steady_ns, rows_left);
+void log::forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left,
+                                  std::uint64_t expiration_ns) {
+  core_->writer.forget_silent_producers(steady_ns, rows_left, expiration_ns);
 }
 
 const producer_table& log::producers() const noexcept {

@@ -334,7 +334,8 @@ class log {
   /// What the durable batches say of idempotent producers.
   [[nodiscard]] const producer_table& producers() const noexcept;
   /// See producer_table::forget_silent().
-  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left);
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left,
+                               std::uint64_t expiration_ns);
   /// Nothing can be dropped: what it holds of producers could not be written yet for want of room.
   [[nodiscard]] bool producers_owed() const noexcept;
   /// While held, no further space is allocated but for batches that were accepted: the disk is

@@ -96,8 +96,9 @@ class log_writer final : private writer_host, private deferral_host {
   /// See outcome_finder::find().
   [[nodiscard]] result<batch_outcome> find_outcome(const std::shared_ptr<segment>& in,
                                                    batch_number batch, damage_list& damage);
-  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
-    closer_.forget_silent_producers(steady_ns, rows_left);
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left,
+                               std::uint64_t expiration_ns) {
+    closer_.forget_silent_producers(steady_ns, rows_left, expiration_ns);
   }
   /// The file `producers` does not hold for all closed segments: none may be dropped.
   [[nodiscard]] bool producers_owed() const noexcept { return closer_.owes_producers(); }

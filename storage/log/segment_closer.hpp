@@ -45,8 +45,9 @@ class segment_closer {
   void appended(const batch_header& header);
   [[nodiscard]] const producer_table& producers() const noexcept { return producers_; }
   /// See producer_table::forget_silent().
-  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left) {
-    if (producers_.forget_silent(steady_ns, rows_left))
+  void forget_silent_producers(std::uint64_t steady_ns, std::size_t& rows_left,
+                               std::uint64_t expiration_ns) {
+    if (producers_.forget_silent(steady_ns, rows_left, expiration_ns))
       saved_ = false; // else the next start would load them again
   }
   void settle(batch_number committed_next) { producers_.settle(committed_next); }

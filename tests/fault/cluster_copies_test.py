@@ -225,7 +225,7 @@ class Lost(Copies):
 
         status = harness.wait_until(stuck, 20, 0.2)
         self.assertTrue(status, "the status does not name the partition")
-        self.assertNotIn("--lost", status)  # for ten minutes: most nodes return
+        self.assertRegex(status, r"no leader: pair/0.*\n  start node \d")  # Most nodes return.
 
     def test_a_log_goes_on_without_a_copy_that_is_gone_for_good(self):
         self.assertIn("is connected", self.lnc(*self.go_on, code=1).errors)

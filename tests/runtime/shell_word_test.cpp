@@ -51,10 +51,6 @@ TEST_CASE("the name in a command of lnc is never an option", "[shell_word]") {
         "lnc acl add User:a --deny -- -b 'c d'");
   CHECK(lance::runtime::lnc_option("--except", "a b") == "--except 'a b'");
   CHECK(lance::runtime::lnc_option("--except", "--all") == "--except=--all");
-  CHECK(lance::runtime::lnc_recovering_move("t/0", "1,2", "3") ==
-        "lnc cluster move t/0 1,2 --lost 3");
-  CHECK(lance::runtime::lnc_recovering_move("-t/0", "1,2", "3") ==
-        "lnc cluster move --lost 3 -- -- -t/0 1,2");
 }
 
 TEST_CASE("a line with characters that a terminal obeys is not safe to paste", "[shell_word]") {

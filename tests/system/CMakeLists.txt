@@ -101,6 +101,7 @@ lance_system_test("gaps of groups with members" SCRIPT groups/gap_members_test.p
 
 lance_system_test("health" SCRIPT health/health_test.py)
 lance_system_test("remedies" SCRIPT health/remedies_test.py)
+lance_system_test("health on a bad day" SCRIPT health/bad_day_test.py)
 
 lance_system_test("Kafka's clients" SCRIPT kafka/kafka_clients_test.py ARGS OneNode)
 lance_system_test("Kafka's clients, three nodes" SCRIPT kafka/kafka_clients_test.py ARGS ThreeNodes)

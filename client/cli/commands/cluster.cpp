@@ -3,6 +3,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include <CLI/CLI.hpp>
@@ -12,15 +13,14 @@
 #include "client/cli/balance/balance.hpp"
 #include "client/cli/commands/cluster_acknowledge.hpp"
 #include "client/cli/commands/cluster_health.hpp"
+#include "client/cli/commands/cluster_recover.hpp"
 #include "client/cli/commands/commands.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/cluster_text.hpp"
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/waiting.hpp"
 #include "client/cli/servers/cluster_look.hpp"
-#include "runtime/formats.hpp"
 #include "runtime/released_formats.hpp"
-#include "runtime/shell_word.hpp"
 
 namespace lance::client::cli {
 
@@ -226,60 +226,21 @@ void tell_of_last_disk(context& shared, admin& server, node_id drained) {
         std::to_string(drained.value) + " --undo, then lnc cluster add");
 }
 
-// The logs of consumer groups are not among the partitions of a description, but in its findings.
-std::string command_for_group_logs(const wire::cluster_description& cluster, node_id lost) {
-  std::vector<node_id> others;
-  for (const auto& each : cluster.nodes)
-    if (each.id != lost)
-      others.push_back(each.id);
-  for (const auto& found : cluster.findings.value_or(std::vector<wire::finding>{}))
-    for (const auto& name : found.concerns)
-      if (found.kind == "no_leader" && name.starts_with(std::string{group_logs_name} + "/"))
-        return "\n  the logs of consumer groups, after all partitions: lnc cluster move " + name +
-               " " + node_list(others) + " --lost " + std::to_string(lost.value);
-  return {};
-}
-
-// What keeps a node from being empty while it is not there: partitions that have no majority
-// without it. Best effort: the node drains either way.
-void tell_of_missing_majority(context& shared, admin& server, node_id drained) {
-  constexpr std::size_t named_max = 3;
-  const auto cluster = server.describe_cluster({});
-  if (!cluster || std::ranges::any_of(cluster->nodes, [&](const auto& each) {
-        return each.id == drained && each.connected;
-      }))
+// A partition without a leader keeps its replicas where they are. Each remedy of health is printed
+// once. Best effort: the node drains either way.
+void tell_of_leaderless(context& shared, std::set<std::string>& told) {
+  std::string notice;
+  auto found =
+      look_at_cluster(shared.connection(), deadline::after(shared.patience()), false, notice);
+  if (!found)
     return;
-  const auto number = std::to_string(drained.value);
-  // Before format level 6 the partition would begin there without its uploaded records.
-  const auto status = server.cluster_status();
-  const auto heir = std::ranges::find_if(cluster->nodes, [&](const auto& each) {
-    return each.connected && each.state == wire::node_state::active && status &&
-           status->formats >= runtime::recovery_level;
+  std::erase_if(found->findings, [&](const wire::finding& each) {
+    return each.kind != "no_leader" || !told.insert(each.remedy).second;
   });
-  std::string text;
-  std::size_t count = 0;
-  for (const auto& log : cluster->logs) {
-    if (log.leader || std::ranges::count(log.voters, drained) == 0 || ++count > named_max)
-      continue;
-    const auto name = log.topic + "/" + std::to_string(log.partition);
-    std::string left;
-    for (const auto node : log.voters)
-      if (node != drained)
-        left += (left.empty() ? "" : ",") + std::to_string(node.value);
-    text += "\n  " + name + (left.empty() ? " (its only replica is there)" : "");
-    if (left.empty() && heir != cluster->nodes.end())
-      left = std::to_string(heir->id.value);
-    if (!left.empty())
-      text += ": " + runtime::lnc_recovering_move(name, left, number);
+  if (auto text = lines_of(found->findings); !text.empty()) {
+    text.pop_back();
+    shared.complain(text);
   }
-  if (count > named_max)
-    text += "\n  and " + std::to_string(count - named_max) + " more";
-  text += command_for_group_logs(*cluster, drained);
-  if (text.empty())
-    return;
-  shared.complain("node " + number +
-                  " is not running, and these partitions wait for it; start it, " +
-                  "or declare its replicas lost if it will not return:" + text);
 }
 
 exit_code drain(context& shared, const cluster_options& options) {
@@ -292,11 +253,13 @@ exit_code drain(context& shared, const cluster_options& options) {
   if (done && options.wait && !options.undo) {
     const std::size_t at_first = done->replicas_left;
     // By then a partition that can go on without the node has another leader.
-    auto reasons_due = std::optional{std::chrono::steady_clock::now() + std::chrono::seconds{5}};
+    constexpr std::chrono::seconds reasons_interval{5};
+    auto reasons_due = deadline::after(reasons_interval);
+    std::set<std::string> told;
     const auto end = wait_until_done(shared, "draining " + name, [&] {
-      if (reasons_due && std::chrono::steady_clock::now() > *reasons_due) {
-        reasons_due.reset();
-        tell_of_missing_majority(shared, server, node);
+      if (reasons_due.passed()) {
+        tell_of_leaderless(shared, told);
+        reasons_due = deadline::after(reasons_interval);
       }
       return state_of_drain(server, node, at_first);
     });
@@ -485,6 +448,7 @@ void add_cluster(CLI::App& app, context& shared) {
   add_cluster_acknowledge(*cluster, shared);
   add_cluster_balance(*cluster, shared);
   add_changes(*cluster, shared);
+  add_cluster_recover(*cluster, shared);
 }
 
 } // namespace lance::client::cli

@@ -2,7 +2,9 @@
 
 #include "client/admin/groups.hpp"
 #include "client/cli/output/losses.hpp"
+#include "runtime/shell_word.hpp"
 #include "wire/kept_groups.hpp"
+#include "wire/producer_expiration.hpp"
 #include "wire/setting_effects.hpp"
 
 namespace lance::client::cli {
@@ -19,6 +21,16 @@ std::vector<std::string> settings_without_effect(const wire::topic_settings& giv
 
 void tell_of_settings(const context& shared, const wire::topic_info& topic,
                       const wire::topic_settings& given) {
+  if (const auto ms = wire::shortened_producer_expiration_ms(given))
+    shared.notice(
+        "topic '" + topic.name +
+        "': while memory for producers is scarce, a batch that is "
+        "retried after more than " +
+        std::to_string(*ms) +
+        " ms may be stored twice; to end "
+        "that: " +
+        runtime::lnc_command("topic set", topic.name,
+                             "--setting " + std::string{wire::producer_expiration_setting} + "="));
   if (topic.settings_hidden) // The effect of a setting depends on the others.
     return;
   for (const auto& each : settings_without_effect(given, topic.policy))

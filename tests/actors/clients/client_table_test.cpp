@@ -172,6 +172,24 @@ TEST_CASE_METHOD(listed_clients, "report of clients: says when it is cut, and a 
   CHECK_FALSE(found.truncated);
 }
 
+TEST_CASE_METHOD(listed_clients, "report of clients: ages do not depend on any clock") {
+  constexpr std::uint64_t hour_ms = 3'600'000;
+  constexpr std::uint64_t reader_ms = 500 * hour_ms;
+  const auto query = wire::to_bytes(wire::client_query{.troubled_secs = 90});
+  clients.refuse({.user = "shop", .reason = "wrong_password"});
+  clock.advance_ns(30 * s_in_ns);
+  clock.set_wall_ns((reader_ms - 2 * hour_ms) * ms_in_ns);
+  const auto behind = *report(query);
+  clock.set_wall_ns((reader_ms + hour_ms) * ms_in_ns);
+  const auto merged = client::merge_client_reports(
+      {{.node = node_id{1}, .body = behind}, {.node = node_id{2}, .body = *report(query)}}, {},
+      reader_ms);
+  CHECK(merged.now_ms == reader_ms);
+  CHECK(merged.refusals.at(0).times ==
+        wire::occurrences{2, reader_ms - 30'000, reader_ms - 30'000});
+  CHECK(merged.clocks_ahead_ms.at(node_id{1}) == -7'200'000);
+}
+
 TEST_CASE_METHOD(listed_clients, "report of clients: damaged bytes are decoded or rejected") {
   client_activity connection;
   clients.connect(connection, {.client_id = "shop"});

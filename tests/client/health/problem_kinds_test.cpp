@@ -28,3 +28,23 @@ TEST_CASE("problems: a warning of several nodes is shown once, also of an unknow
   CHECK(found[0].since_ms == 6'000U);
   CHECK(found[1].severity == client::problem_severity::warning);
 }
+
+TEST_CASE("problems: a clock differs from most nodes, and the caller's only breaks a tie") {
+  const auto named = [](std::initializer_list<std::int64_t> ahead_ms) {
+    std::map<node_id, std::int64_t> clocks;
+    for (const auto each : ahead_ms)
+      clocks.emplace(node_id{static_cast<std::uint16_t>(clocks.size() + 1)}, each);
+    std::vector<client::problem> found;
+    client::add_wrong_clocks(found, clocks);
+    std::string text;
+    for (const auto& each : found)
+      text += each.title;
+    return text;
+  };
+  CHECK(named({}).empty());
+  CHECK(named({90'000}).empty());
+  CHECK(named({90'000, 88'500, 90'000}).empty());
+  CHECK(named({0, -30'000, -20}) == "The clock of node 2 differs");
+  CHECK(named({90'000, 90'000, 0}) == "The clock of node 3 differs");
+  CHECK(named({120'000, -5}) == "The clock of node 1 differs");
+}

@@ -108,8 +108,8 @@ TEST_CASE("a partition without a majority names the nodes to start, and the way 
   const auto found = found_in(cluster);
   REQUIRE(found.size() == 2);
   CHECK(found[0].problem == "no leader: t0/0, t1/0 and t2/0; node 2 offline");
-  CHECK(says(found[0].remedy, "start node 2; "));
-  CHECK(says(found[0].remedy, ": lnc cluster move t0/0 1,3 --lost 2, and the same for the others"));
+  CHECK(found[0].remedy == "start node 2. Only if its disk is gone for good (may lose the newest "
+                           "records of 3 partitions): lnc cluster recover --lost 2");
   CHECK(found[1].problem == "offline: node 2, which has 1 replica");
   CHECK(says(found[1].remedy, "lnc cluster drain 2 --wait, then lnc cluster remove 2"));
 
@@ -117,20 +117,24 @@ TEST_CASE("a partition without a majority names the nodes to start, and the way 
   auto three = cluster_of(3, 1, 3, 3);
   take_offline(three, 2);
   lose_leaders(three);
-  CHECK(says(found_in(three)[0].remedy, "lnc cluster move t0/0 1,2 --lost 3"));
+  CHECK(says(found_in(three)[0].remedy, "lnc cluster recover --lost 3"));
   three.logs[0].voters.clear(); // No leader has reported to this leader of the cluster.
-  CHECK(says(found_in(three)[0].remedy, "lnc cluster move t0/0 1,2 --lost 3"));
+  CHECK(says(found_in(three)[0].remedy, "lnc cluster recover --lost 3"));
   auto online = cluster_of(3, 1, 3, 3);
   lose_leaders(online);
-  CHECK(says(found_in(online)[0].remedy, "lnc cluster move t0/0 NODES --lost NODE"));
-  online.logs[0].voters.clear(); // not created yet
+  CHECK(says(found_in(online)[0].remedy, "If a node has lost data, stop it"));
   CHECK_FALSE(says(found_in(online)[0].remedy, "--lost"));
-  // Without any other replica there is nothing to recover from.
+  // Before format level 6 no partition continues without any replica.
   auto single = cluster_of(2, 1, 1, 1);
   take_offline(single, 0);
   lose_leaders(single);
   CHECK_FALSE(says(found_in(single)[0].remedy, "--lost"));
   CHECK(says(found_in(single)[0].remedy, "start node 1"));
+  const auto upgraded =
+      problems_of({.status = {.leader = node_id{2}, .quorum_available = true, .formats = 6},
+                   .cluster = single});
+  CHECK(says(upgraded[0].remedy,
+             "all records outside a bucket of 1 partition): lnc cluster recover"));
 }
 
 TEST_CASE("a corrupted replica names what it takes to rebuild it") {
@@ -249,7 +253,7 @@ TEST_CASE(
   log.voters = {node_id{1}, node_id{2}, node_id{3}};
   log.replicas = {node_id{1}, node_id{2}, node_id{4}};
   log.lag = {{node_id{4}, 900, true}};
-  facts.moving[log.log] = {{node_id{3}}, {}};
+  log.leaving = {node_id{3}};
   REQUIRE(problems_of(facts).size() == 1);
   CHECK(problems_of(facts)[0].problem == "replica is being moved: t0/0; on node 4");
   CHECK_FALSE(degraded(problems_of(facts)));
@@ -285,33 +289,32 @@ TEST_CASE("thousands of partitions with the same problem take two lines") {
   CHECK(found_in(cluster)[0].concerns.size() == wire::finding_concerns_max);
 }
 
-TEST_CASE("partitions on other nodes have a command of their own, and many are counted") {
+TEST_CASE("partitions that wait for different nodes have one command, and many are counted") {
   auto cluster = cluster_of(9, 8, 2, 2);
-  take_offline(cluster, 8);
-  for (std::uint16_t at = 0; at < 8; ++at) {
-    const std::vector<node_id> on{node_id{static_cast<std::uint16_t>(at + 1)}, node_id{9}};
-    cluster.logs[at].replicas = cluster.logs[at].voters = on;
+  for (std::uint16_t at = 1; at <= 8; ++at) {
+    take_offline(cluster, at);
+    const std::vector<node_id> on{node_id{1}, node_id{static_cast<std::uint16_t>(at + 1)}};
+    cluster.logs[at - 1U].replicas = cluster.logs[at - 1U].voters = on;
   }
   lose_leaders(cluster);
   const auto found = found_in(cluster);
-  REQUIRE(found.size() == 7); // five, the rest, and the node
-  CHECK(says(found[0].remedy, "lnc cluster move t0/0 1,2 --lost 9"));
-  CHECK(says(found[1].remedy, "lnc cluster move t1/0 2,1 --lost 9"));
+  CHECK(found[0].remedy.ends_with("8 partitions): lnc cluster recover --lost 2,3,4,5,6,7,8,9"));
+  CHECK(found[1].remedy == found[0].remedy);
   CHECK(found[5].problem == "no leader: 3 more partitions");
 }
 
-TEST_CASE("a command that may lose data is not named during a failover or a reboot") {
+TEST_CASE("a command that may lose data is not named during a failover") {
   auto cluster = cluster_of(3, 1, 2, 2);
   take_offline(cluster, 0);
-  for (const auto secs : {0U, 1U, 30U, 599U}) {
-    lose_leaders(cluster, secs);
-    CHECK(found_in(cluster)[0].remedy == "start node 1");
-  }
-  lose_leaders(cluster, 600);
-  CHECK(says(found_in(cluster)[0].remedy, "--lost 1"));
+  lose_leaders(cluster, 4);
+  CHECK(found_in(cluster)[0].remedy == "start node 1");
+  lose_leaders(cluster, 5);
+  CHECK(found_in(cluster)[0].remedy.starts_with("start node 1. Only if its disk is gone for good"));
   auto whole = cluster_of(3, 1, 3, 3);
   take_offline(whole, 0);
-  lose_leaders(whole, 2);
+  lose_leaders(whole, 599);
+  CHECK(found_in(whole)[0].remedy == "a leader is elected within seconds");
+  whole.logs[0].voters.clear(); // No leader has reported to this leader of the cluster.
   CHECK(found_in(whole)[0].remedy == "a leader is elected within seconds");
 }
 
@@ -417,7 +420,7 @@ TEST_CASE("a replaced disk that took a majority with it is named as lost at once
   facts.cluster->nodes[1].connected = false;
   facts.cluster->nodes[1].state = wire::node_state::draining;
   log.replicas = {node_id{1}, node_id{3}};
-  facts.moving[log.log] = {{node_id{2}}, {}};
+  log.leaving = {node_id{2}};
   SECTION("with a report of the last leader") {}
   SECTION("without one") {
     log.voters.clear();
@@ -434,19 +437,19 @@ TEST_CASE("a replaced disk that took a majority with it is named as lost at once
       text += each.remedy + "\n";
     return text;
   };
-  CHECK(says(all_remedies(), "lnc cluster move t0/0 1,3 --lost 2"));
-  CHECK_FALSE(says(all_remedies(), "move __groups")); // The server would refuse it now.
+  CHECK(
+      says(all_remedies(), "and the newest records of 1 partition): lnc cluster recover --lost 2"));
   CHECK_FALSE(says(all_remedies(), "start "));
 
   // The election needs every remaining node.
-  facts.moving[log.log].lost = {node_id{2}};
+  log.lost = {node_id{2}};
   take_offline(*facts.cluster, 2);
-  CHECK(problems_of(facts)[0].remedy == "start node 3");
+  CHECK(problems_of(facts)[0].remedy.starts_with("start node 3"));
   facts.cluster->nodes[2] = cluster_of(3, 0, 0, 0).nodes[2];
 
-  facts.moving.clear();
+  log.leaving = log.lost = {};
   log.leader = node_id{1};
-  CHECK(says(all_remedies(), "lnc cluster move __groups/0 1,3 --lost 2"));
+  CHECK(says(all_remedies(), "transactions of 1 partition): lnc cluster recover --lost 2"));
 }
 
 TEST_CASE("replaced disks that took the majority of the metadata lead to a new cluster") {
@@ -514,26 +517,26 @@ TEST_CASE("a replica that is leaving still counts for health") {
   };
   SECTION("its node is offline") {
     log.replicas = {node_id{1}, node_id{2}, node_id{4}};
-    facts.moving[log.log] = {{node_id{3}}, {}};
+    log.leaving = {node_id{3}};
     take_offline(cluster, 2);
     CHECK(finding_of("node_offline").topics == std::vector<std::string>{"t0"});
   }
   SECTION("the only one that stays is corrupted") {
     log.replicas = log.damaged = {node_id{1}};
-    facts.moving[log.log] = {{node_id{2}, node_id{3}}, {}};
+    log.leaving = {node_id{2}, node_id{3}};
     CHECK_FALSE(says(finding_of("corrupted").remedy, "no replica is intact"));
   }
   SECTION("it is the only voter, and the learner that replaces it is corrupted") {
     log.replicas = log.learners = log.damaged = {node_id{4}};
     log.voters = {node_id{1}};
-    facts.moving[log.log] = {{node_id{1}}, {}};
+    log.leaving = {node_id{1}};
     CHECK(finding_of("corrupted").remedy.starts_with("it is rebuilt automatically"));
   }
   SECTION("no leader has reported the voters") {
     log.replicas = {node_id{1}, node_id{2}, node_id{4}};
     log.voters.clear();
     log.leader.reset();
-    facts.moving[log.log] = {{node_id{3}}, {}};
+    log.leaving = {node_id{3}};
     facts.cluster = cluster;
     CHECK_FALSE(judge(facts).stops.at(node_id{3}).may);
   }

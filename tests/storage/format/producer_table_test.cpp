@@ -216,6 +216,27 @@ TEST_CASE("when memory is scarce, a small table forgets producers after an hour 
   CHECK(judged(table, 7, 0, 1) == producer_verdict::duplicate);
 }
 
+TEST_CASE("a shortened expiration applies only to a large table, or while memory is scarce") {
+  constexpr auto minute = 60 * s_in_ns;
+  producer_table table;
+  const std::uint64_t count = GENERATE(std::uint64_t{300}, producer_table::rows_kept + 1);
+  for (std::uint64_t i = 1; i <= count; ++i) // The last one comes half a minute after the others.
+    table.appended({i, 0, 1}, batch_number{i}, i < count ? minute : minute + 30 * s_in_ns);
+  const auto size_at = [&](std::uint64_t secs) {
+    auto rows_left = producer_table::rows_per_round;
+    table.forget_silent(secs * s_in_ns, rows_left, minute);
+    return table.size();
+  };
+  CHECK(size_at(100) == count);
+  CHECK(size_at(159) == count); // It was first seen less than a minute ago.
+  CHECK(size_at(160) == (count == 300 ? count : 1));
+  CHECK(judged(table, count, 0, 1) == producer_verdict::duplicate);
+  producer_table::set_bytes_max(1);
+  const auto left = size_at(170);
+  producer_table::set_bytes_max(~std::uint64_t{0});
+  CHECK(left == 0);
+}
+
 TEST_CASE("a copy of a table stays as it was, whatever is done to the other") {
   wire::test::random_source random{"producer tables"};
   std::map<std::uint64_t, std::uint64_t> known;

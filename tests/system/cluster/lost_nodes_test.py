@@ -5,6 +5,7 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -162,9 +163,9 @@ class Two(Losses):
                                       "cluster", "drain", "2", "--wait"],
                                      stdout=subprocess.DEVNULL, stderr=file)
         self.addCleanup(drain.kill)
-        wait_for(errors.read_text, lambda text: "lnc cluster move led/0 1 --lost 2" in text)
+        wait_for(errors.read_text, lambda text: "lnc cluster recover --lost 2" in text)
         self.assertIsNone(drain.poll())
-        self.ask(self.old, "cluster", "move", "led/0", "1", "--lost", "2")
+        self.ask(self.old, "cluster", "recover", "--lost", "2")
         self.assertEqual(drain.wait(harness.SLOWEST * 20), 0, errors.read_text())
         self.assertIn("only replica on node 1", errors.read_text())
         wait_for(lambda: self.old.lnc("cluster", "remove", "2"), lambda outcome: outcome.code == 0,
@@ -324,6 +325,41 @@ class Grown(Losses):
 
 
 class Five(Losses):
+    def test_one_command_recovers_all_partitions_from_two_lost_nodes(self):
+        cluster = self.start(5).start()
+        first = cluster[1]
+        places = {"both": "4,5,1", "pair": "4,2", "only": "5", "led": "1,2,4"}
+        for topic, nodes in places.items():
+            count = len(nodes.split(","))
+            end = self.fill(first, topic, "--replicas", str(count))
+            self.ask(first, "cluster", "move", f"{topic}/0", nodes, "--wait")
+            self.wait_replicated(topic, count, end)
+        self.assertIn("node 4 is running", self.ask(first, "cluster", "recover", "--lost", "4", code=1).errors)
+        cluster.kill([4, 5])
+        advice = re.compile(r"start nodes 4,5\. Only if their disks are gone for good \(may lose all records outside "
+                            r"a bucket of 1 partition, and the newest records of \d+ partitions\): "
+                            r"lnc cluster recover --lost 4,5\n")
+        wait_for(lambda: self.ask(first, "cluster", "health", code=None).text, advice.search, every=0.5)
+        # Draining places the partitions elsewhere, and the command stays the same.
+        errors = pathlib.Path(harness.temp_dir(), "errors")
+        with errors.open("wb") as file:
+            drain = subprocess.Popen([harness.program("lnc"), "-s", first.server, "--timeout", "20s",
+                                      "cluster", "drain", "4", "--wait"],
+                                     stdout=subprocess.DEVNULL, stderr=file)
+        self.addCleanup(drain.kill)
+        wait_for(errors.read_text, advice.search)
+        part = self.ask(first, "--json", "cluster", "recover", "--lost", "4", code=1)
+        self.assertIn("pair/0", part.json_lines()[0]["recovered"])
+        self.assertIn("both/0", part.json_lines()[0]["waiting"])
+        self.assertIn("start node 5", part.errors)
+        whole = self.ask(first, "cluster", "recover", "--lost", "4,5")
+        self.assertIn("all records of 1 partition", whole.errors)
+        for topic in places:
+            self.wait_row(topic, lambda row: row.get("leader") in (1, 2, 3), 120)
+        for topic in ("both", "pair", "led"):
+            self.assert_whole(first, topic)
+        self.assertEqual(drain.wait(harness.SLOWEST * 60), 0, errors.read_text())
+
     def test_two_of_five_that_are_left(self):
         cluster = self.start(5).start()
         first, second = cluster[1], cluster[2]

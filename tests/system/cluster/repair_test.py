@@ -22,7 +22,7 @@ LINE_BYTES_PER_SECOND = 1_000_000  # from each of two nodes: 16 Mbit/s in all
 LINES = [str(number) for number in range(100)]
 GROUPS = [f"readers-{number}" for number in range(6)]
 JOBS = [f"job-{number}" for number in range(16)]
-MOVE = re.compile(r"lnc (cluster move \S+ [\d,]+ --lost \d+(?:,\d+)*)")
+RECOVER = re.compile(r"lnc (cluster recover --lost \d+(?:,\d+)*)")
 # Each of these events is a step of the repair of a replaced disk.
 STEP = re.compile(r"event=(?:node_identity_changed|replicas_changed)")
 
@@ -151,7 +151,9 @@ class SecondDisk(Repair):
         return self.lnc("consume", "--topic", "orders", "--group", group, "--commit", *more).lines()
 
     def follow_advice(self, intact):
-        """Runs what the status of this node names until the cluster is healthy, and returns it."""
+        """Runs what the status of this node names until the cluster is healthy.
+
+        Returns the recovered logs, and `new-cluster` if that command was needed."""
         node, done = self.cluster[intact], []
 
         def follow_once():
@@ -162,10 +164,10 @@ class SecondDisk(Repair):
             nodes = status.get("cluster", {}).get("nodes", [])
             if not remedies and len(nodes) == 3 and all(each["connected"] for each in nodes):
                 return True, []
-            for command in MOVE.findall("\n".join(remedies)):
-                outcome = node.lnc(*command.split())
+            for command in set(RECOVER.findall("\n".join(remedies))):
+                outcome = node.lnc("--json", *command.split())
                 self.assertEqual(outcome.code, 0, (command, outcome))
-                done.append(command)
+                done.extend(outcome.json_lines()[0]["recovered"])
             if any("lance new-cluster" in remedy for remedy in remedies):
                 self.begin_new_cluster(node)
                 done.append("new-cluster")
@@ -227,14 +229,13 @@ class SecondDisk(Repair):
                 os.unlink(path)
         self.replace_disk(1)
         third.launch()
-        done = " ".join(self.follow_advice(2))
-        for log in ("__groups/", "0/0", "pair/"):
-            self.assertIn(f"cluster move {log}", done)
+        done = self.follow_advice(2)
+        self.assertLessEqual({"__groups", "0", "pair"}, {log.partition("/")[0] for log in done})
         self.assertNotIn("new-cluster", done)
         self.assert_nothing_is_missing()
         # The id's row may have gone back, and then an epoch of the same producer would be used twice.
         # A log that node 2 still leads when node 3 returns loses nothing, and needs no move.
-        recovered = [name for name in JOBS if f"cluster move __groups/{earlier[name] & 0xff} " in done]
+        recovered = [name for name in JOBS if f"__groups/{earlier[name] & 0xff}" in done]
         self.assertTrue(recovered, done)
         for name in recovered:
             self.assertNotEqual(self.transactional_producer(name), earlier[name], name)

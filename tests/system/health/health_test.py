@@ -70,7 +70,7 @@ class ThreeNodes(clusters.Test):
     def test_a_dead_node_is_told_everywhere_and_keeps_the_others(self):
         self.cluster.kill([3])
         status = self.lnc("cluster", "status").text  # in the middle of the failover
-        self.assertNotIn("may lose data", status)
+        self.assertNotIn("--lost", status)
         self.wait_health(DEGRADED, says="offline: node 3")
         self.assertIn("node_offline", kinds(self.lnc("--json", "cluster", "health", code=DEGRADED)))
         self.assertNotIn("all well", self.lnc("cluster", "status").text)

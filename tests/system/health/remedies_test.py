@@ -12,6 +12,7 @@ import shutil
 
 from tests.system.lib import clusters, harness
 from tests.system.lib.waiting import wait_for
+from tests.system.security import auth_test
 
 HEALTHY, DEGRADED = 0, 1
 RECORDS = ["first", "second", "third"]
@@ -146,6 +147,26 @@ class ReadOnly(LoneNode):
                        "topic unfence")
             self.assert_ends("read_only")
             produce(code=0)
+
+    def test_a_user_who_may_not_see_the_topic_gets_no_command_for_it(self):
+        access = auth_test.Access(self.broker.root)
+        guest = pathlib.Path(self.broker.root, "guest.token")
+        guest.write_text(access.token("guest"))
+        access.allow("token:guest", "consume", "other")
+        access.allow("anonymous", "all", "*")
+        self.broker.env = self.broker.env | {
+            "LANCE_AUTH_ENABLED": "true", "LANCE_AUTH_TOKEN_FILE": access.tokens,
+            "LANCE_AUTH_ACL": access.rules}
+        self.broker.restart()
+        self.lnc("produce", "-t", "t", "--data", "x")
+        self.fence(self.directory("t", "0"),
+                   lambda: self.lnc("--timeout", "1s", "produce", "-t", "t", "--data", "x", code=None))
+        self.assertIn("lnc topic unfence t", self.finding("read_only")["remedy"])
+
+        for words in (("cluster", "health"), ("cluster", "status"), ("--json", "cluster", "health")):
+            told = self.broker.lnc(*words, env={"LANCE_TOKEN_FILE": str(guest)})
+            self.assertRegex(told.text + told.errors, "heck the disk, then: ask a user who may")
+            self.assertNotIn("unfence", told.text + told.errors)
 
     def test_a_torn_end_is_cut_when_the_quarantine_has_room_again(self):
         self.broker.kill()

@@ -56,7 +56,7 @@ ELSEWHERE = (
     ("docs/operation.md", "useradd", "makes a user"),
     ("docs/operation.md", "cp /usr/local/share/lance/lance.service", SYSTEMD),
     ("docs/operation.md", "systemctl enable", SYSTEMD),
-    ("docs/recovery.md", "lnc cluster move orders/0 1,2,4 --lost", "needs a lost disk: lost_nodes_test.py"),
+    ("docs/recovery.md", "lnc cluster recover --lost", "needs a lost disk: lost_nodes_test.py"),
     ("docs/recovery.md", "lnc --server SECOND", "needs two clusters: lost_nodes_test.py"),
     ("docs/recovery.md", "lnc --server FIRST", "needs two clusters: lost_nodes_test.py"),
     ("docs/backups.md", "lnc topic create orders --partitions 3", "is for another cluster"),
