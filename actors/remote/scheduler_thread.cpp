@@ -136,8 +136,11 @@ void scheduler_thread::start(cluster::remote::store_request request,
   added.done = std::move(done);
   // Reserving here avoids reallocation. It also uses this thread's malloc arena, so that the arenas
   // of many workers do not each retain megabytes of freed bodies.
-  if (added.request.offset)
+  if (added.request.offset) {
+    added.response.bytes = std::move(added.request.buffer);
+    added.response.bytes.clear();
     added.response.bytes.reserve(added.request.length);
+  }
   workers_.submit(added.request.kind, added);
 }
 

@@ -10,6 +10,8 @@ namespace {
 /// Each chunk is in memory while it loads. The remaining requests of the class are for trailers.
 constexpr std::size_t chunks_at_once = requests_at_once(request_class::load) * 3 / 4;
 constexpr std::size_t trailers_at_once = requests_at_once(request_class::load) / 2;
+/// A larger chunk has an unusually large batch, and its memory is not kept.
+constexpr std::size_t spare_buffer_bytes_max = 8 * MiB;
 /// Requests beyond these limits are dropped; readers retry them.
 constexpr std::size_t wanted_trailers_max = 16'384;
 constexpr std::size_t requests_per_trailer_max = 16;
@@ -176,10 +178,11 @@ bool chunk_loader::begin_load() {
 
 task<chunk_loader::download> chunk_loader::get(storage::remote::segment_key key,
                                                storage::remote::segment_metadata metadata,
-                                               storage::remote::object_range range) {
+                                               storage::remote::object_range range,
+                                               std::vector<std::byte> buffer) {
   const auto text = storage::remote::text_of(key);
   silent_since_ns_ = silent_since_ns_.value_or(now_ns());
-  auto got = co_await bucket_.get_range(text, range.position, range.bytes);
+  auto got = co_await bucket_.get_range(text, range.position, range.bytes, std::move(buffer));
   download made;
   if (got) {
     made.bytes = std::move(got->bytes);
@@ -229,12 +232,14 @@ task<> chunk_loader::load_trailer(storage::remote::segment_key key,
 task<> chunk_loader::load_chunk(storage::remote::chunk_load load) {
   const auto id = load.id();
   const auto range = load.range();
-  auto got = co_await get(id.object, load.trailer->metadata, range);
+  std::vector<std::byte> buffer;
+  if (!spare_buffers_.empty()) {
+    buffer = std::move(spare_buffers_.back());
+    spare_buffers_.pop_back();
+  }
+  auto got = co_await get(id.object, load.trailer->metadata, range, std::move(buffer));
   if (got.state == chunk_state::loaded) {
-    const auto keep = [&](const runtime::stop_flag&) {
-      const auto bytes = std::move(got.bytes); // The worker also frees the memory.
-      return cache_.store(load, bytes);
-    };
+    const auto keep = [&](const runtime::stop_flag&) { return cache_.store(load, got.bytes); };
     const auto kept = co_await scheduler_.offload(runtime::work_class::load, keep);
     if (!kept)
       got.state =
@@ -242,7 +247,10 @@ task<> chunk_loader::load_chunk(storage::remote::chunk_load load) {
   } else {
     cache_.cancel(load);
   }
-  --loading_chunks_;
+  if (--loading_chunks_ == 0)
+    spare_buffers_.clear();
+  else if (got.bytes.capacity() <= spare_buffer_bytes_max)
+    spare_buffers_.push_back(std::move(got.bytes));
   const auto& trailer = *load.trailer;
   ended(id,
         got.state == chunk_state::missing ? trailer.metadata.facts : trailer.chunks[id.chunk].facts,

@@ -66,7 +66,7 @@ class chunk_loader {
   task<> load_trailer(storage::remote::segment_key key, storage::remote::segment_metadata metadata);
   task<> load_chunk(storage::remote::chunk_load load);
   task<download> get(storage::remote::segment_key key, storage::remote::segment_metadata metadata,
-                     storage::remote::object_range range);
+                     storage::remote::object_range range, std::vector<std::byte> buffer = {});
   [[nodiscard]] std::uint64_t now_ns() const { return scheduler_.clock().steady_ns(); }
 
   runtime::task_scheduler& scheduler_;
@@ -81,6 +81,8 @@ class chunk_loader {
   std::uint64_t next_cleanup_ns_ = 0;
   std::size_t loading_trailers_ = 0;
   std::size_t loading_chunks_ = 0;
+  /// Finished loads leave their memory here while others run, which saves its page faults.
+  std::vector<std::vector<std::byte>> spare_buffers_;
   std::uint64_t failures_ = 0;                   // Consecutive failed requests.
   std::optional<std::uint64_t> silent_since_ns_; // No request has succeeded since then.
   std::uint64_t failed_ns_ = 0;

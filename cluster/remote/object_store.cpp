@@ -61,9 +61,14 @@ task<store_outcome> bucket_client::get(std::string key, std::uint64_t bytes_max)
 }
 
 task<store_outcome> bucket_client::get_range(std::string key, std::uint64_t offset,
-                                             std::uint64_t length) const {
+                                             std::uint64_t length,
+                                             std::vector<std::byte> buffer) const {
   LANCE_CHECK(length > 0, offset);
-  return send({.verb = store_verb::get, .key = std::move(key), .offset = offset, .length = length});
+  return send({.verb = store_verb::get,
+               .key = std::move(key),
+               .offset = offset,
+               .length = length,
+               .buffer = std::move(buffer)});
 }
 
 task<store_outcome> bucket_client::put(std::string key, object_content content) const {

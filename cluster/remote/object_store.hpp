@@ -76,6 +76,7 @@ struct store_request {
   object_content content{};
   put_condition condition{};
   list_query query{};
+  std::vector<std::byte> buffer{}; ///< Memory that a GET with an offset may use for its response.
 };
 
 struct listed_object {
@@ -136,7 +137,8 @@ class bucket_client {
 
   task<store_outcome> head(std::string key) const;
   task<store_outcome> get(std::string key, std::uint64_t bytes_max) const;
-  task<store_outcome> get_range(std::string key, std::uint64_t offset, std::uint64_t length) const;
+  task<store_outcome> get_range(std::string key, std::uint64_t offset, std::uint64_t length,
+                                std::vector<std::byte> buffer = {}) const;
   task<store_outcome> put(std::string key, object_content content) const;
   task<store_outcome> put_if(std::string key, object_content content,
                              put_condition condition) const;
