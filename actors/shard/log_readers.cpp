@@ -316,6 +316,8 @@ void log_readers::loads_ended() {
   for (const auto& each : awaiting_loads_)
     reads_.push(each.request);
   awaiting_loads_.clear();
+  for (const auto id : std::exchange(awaiting_indexes_, {}))
+    (void)watch_again(id, false);
 }
 
 void log_readers::resume_reads(log_id log) {

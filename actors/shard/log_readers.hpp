@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -169,6 +170,7 @@ class log_readers final : private fetch_owner, private ahead_host {
   log_watches watches_;
   // The key is a log for whose chunks readers wait, and the list has its parked requests.
   std::map<log_id, std::vector<read_request>> loading_;
+  std::set<log_id> awaiting_indexes_; // Fetches watch these logs again after the next loads.
   cluster::remote::chunk_failures failed_chunks_;
   std::uint64_t next_requests_ns_ = 0;
   std::uint64_t next_unpark_ns_ = 0;

@@ -7,6 +7,7 @@
 #include "actors/messages/requests.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/shard_context.hpp"
+#include "storage/log/remote_part.hpp"
 #include "wire/fetch_partitions.hpp"
 
 namespace lance::actors {
@@ -93,9 +94,12 @@ void log_readers::watch(log_watches::entry& one) {
     return watches_.look(one);
   data_fetch place{.start = one.start, .record = one.record};
   const auto placed = fetcher::find_start(place, *log->files, log->replica.visible());
-  if (!placed && placed.error().code != errc::not_here)
+  // Each new chunk has an index to load. look() would make the next fetch watch all logs anew.
+  const bool awaits_index = storage::is_loading(placed) && log->files->remote() != nullptr &&
+                            *one.record < log->files->remote()->border().record;
+  if (!placed && !awaits_index && placed.error().code != errc::not_here)
     return watches_.look(one);
-  one.start = place.start;
+  one.start = awaits_index ? log->replica.visible().begin : place.start;
   read_request asked;
   asked.what = data_fetch{.start = one.start};
   asked.isolation = one.of->isolation;
@@ -105,9 +109,14 @@ void log_readers::watch(log_watches::entry& one) {
     return watches_.look(one);
   one.acknowledged = asked.acknowledged;
   one.looked_in = one.of->fetches;
-  if (log->files->remote() != nullptr &&
-      !runtime::planted(runtime::plant::remote_parked_holds_buffer))
+  if (awaits_index) {
+    one.loading = true;
+    one.chunk_failed = false;
+    awaiting_indexes_.insert(one.log);
+  } else if (log->files->remote() != nullptr &&
+             !runtime::planted(runtime::plant::remote_parked_holds_buffer)) {
     watch_chunk(*log, one, !placed);
+  }
   const auto& seen = log->replica.visible();
   watches_.add(one, log->watchers,
                extent_from(seen.readable_from(*log->files, one.start), seen, *log->files));

@@ -141,13 +141,15 @@ result<> run_pool::plan_chunk(log& from, const remote::pinned_chunk& chunk,
                               const located_batch& first, run_limits limits, std::size_t ahead,
                               std::vector<batch_run>& to) {
   const auto number = chunk.file_number();
-  // A fetch of many logs, which reads nothing ahead, would keep too many files open.
-  if (ahead == 0 || from.remote()->run_failed || !first.entry.record_batch ||
-      (chunks_.size() == open_chunks_max && !chunks_.contains(number)))
+  std::erase_if(open_, [](const auto& each) { return each.expired(); });
+  if (from.remote()->run_failed || !first.entry.record_batch ||
+      (open_.size() >= open_chunks_max && !chunks_.contains(number)))
     return {};
   auto& kept = chunks_[number];
-  if (kept.chunk == nullptr)
+  if (kept.chunk == nullptr) {
     kept.chunk = chunk.without_pin();
+    open_.push_back(kept.chunk);
+  }
   const auto opened = kept.chunk->finish_opening();
   kept.until_ns = now_ns_ + (is_loading(opened) ? opening_chunk_ns : unused_run_ns);
   if (!opened)
@@ -156,9 +158,10 @@ result<> run_pool::plan_chunk(log& from, const remote::pinned_chunk& chunk,
   const auto before = to.size();
   const auto planned =
       plan_in(from, remote::pinned_chunk::as_segment(kept.chunk), first, limits, ahead, to);
+  // A fetch of many logs reads nothing ahead, and returns to this chunk only after all others.
   if (is_loading(planned))
     kept.until_ns = now_ns_ + opening_chunk_ns;
-  else if (to.size() > before && to.back().end == chunk.facts().end_number())
+  else if (ahead == 0 || (to.size() > before && to.back().end == chunk.facts().end_number()))
     chunks_.erase(number);
   return planned;
 }

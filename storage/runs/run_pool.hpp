@@ -89,7 +89,9 @@ class run_pool {
   runtime::permit_pool permits_;
   std::vector<std::unique_ptr<load>> loads_;   ///< The oldest one is first.
   std::map<std::uint64_t, open_chunk> chunks_; ///< By their file numbers.
-  std::uint64_t now_ns_ = 0;                   ///< The time of the last tick.
+  /// The chunks that `chunks_` or the runs of a response keep open.
+  std::vector<std::weak_ptr<remote::pinned_chunk>> open_;
+  std::uint64_t now_ns_ = 0; ///< The time of the last tick.
 };
 
 } // namespace lance::storage

@@ -245,6 +245,23 @@ class Reads(Shared):
 
         topic.require(wait_for(read, what="the topic is readable", seconds=HANG_SECONDS))
 
+    def test_a_fetch_of_more_chunks_than_a_shard_keeps_open_is_streamed(self):
+        partitions = range(48)
+        topic = self.topic("wide", {}, "--partitions", len(partitions))
+        for partition in [*partitions] * 3:
+            values = topic.values(4, 32_768)
+            topic.note(self.site.write(topic.name, values, partition), values, partition)
+        topic.set(TIERED)
+        for partition in partitions:
+            topic.wait_offloaded(partition)
+        self.site.restart()
+        lines = subprocess.run(
+            ["kcat", "-C", "-e", "-q", "-b", self.site.servers, "-t", topic.name, "-X", "check.crcs=true",
+             "-f", "%p %o %s\n"], capture_output=True, check=True, timeout=HANG_SECONDS).stdout.splitlines()
+        self.assertTrue(sorted(lines) == sorted(b"%d %d %s" % (partition, offset, value) for partition in partitions
+                                                for offset, _, value in topic.written[partition]))
+        self.assertGreater(self.node.metrics().value("lance_streamed_read_bytes_total"), 8 * MIB)
+
     def test_a_tee_a_mirror_and_a_backup_copy_the_remote_part(self):
         site, topic = self.site, self.topic("source")
         add_objects(1, topic)
