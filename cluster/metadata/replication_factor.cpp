@@ -37,6 +37,12 @@ std::optional<topology_entry> factor_to_settle(const metadata& topics, const log
 }
 
 std::optional<metadata_entry> topic_to_raise(const metadata& topics, const topology& places) {
+  // A topic of a single node has mode L1, which equals L2 only while it has one replica.
+  for (const auto& [log, placed] : places.logs())
+    if (const auto* row = placed.factor > 1 ? topics.find(placed.topic) : nullptr;
+        row != nullptr && row->policy.replicas == 1 && row->policy.mode == ack_mode::l1)
+      if (auto planned = topics.plan_set_policy(row->id, {.mode = ack_mode::l2}))
+        return *std::move(planned);
   for (const auto& [id, row] : topics.topics()) {
     std::uint32_t lowest = wire::topic_replicas_max;
     for (std::uint32_t at = 0; at < row.policy.partitions && lowest > row.policy.replicas; ++at) {

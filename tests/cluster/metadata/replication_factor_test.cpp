@@ -78,10 +78,22 @@ TEST_CASE_METHOD(resized_topic, "replication factor: a cancellation undoes succe
   CHECK(at(0).previous.empty());
 }
 
+TEST_CASE_METHOD(resized_topic, "replication factor: the first further replica ends mode L1") {
+  REQUIRE(row().policy.mode == ack_mode::l1);
+  CHECK_FALSE(topic_to_raise(topics, places));
+  resize(0, three);
+  const auto change = topic_to_raise(topics, places).value();
+  CHECK_FALSE(resets_factors(change));
+  REQUIRE(topics.apply(change));
+  CHECK(row().policy.mode == ack_mode::l2);
+  CHECK_FALSE(topic_to_raise(topics, places));
+}
+
 TEST_CASE_METHOD(resized_topic, "replication factor: the topic takes the lowest completed one") {
   resize(0, three);
   settle(0);
   resize(1, {node_id{1}, node_id{2}});
+  REQUIRE(topics.apply(topics.plan_set_policy(row().id, {.mode = ack_mode::l2}).value()));
   CHECK_FALSE(topic_to_raise(topics, places));
   settle(1);
   const auto raised = decode_metadata(encode(topic_to_raise(topics, places).value())).value();
