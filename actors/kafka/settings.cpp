@@ -54,6 +54,20 @@ topic_outcome<> collect(const incremental_alter_configs_request::alter_configs_r
   return {};
 }
 
+// Returns the settings that become inherited if a request removes them. Tools write back what
+// DescribeConfigs shows as the topic's own, so AlterConfigs must leave its built-in values alone.
+std::vector<std::string> inherited_on_removal(request_context& node, const wire::topic_info& topic,
+                                              bool removes_unnamed) {
+  auto names = topic.inherited;
+  if (node.chosen().topic_defaults.empty()) // Such a node leaves the defaults to the others.
+    return names;
+  for (const auto& each : shown_settings(node, topic))
+    if (wire::is_inheritable(each.name) &&
+        (!removes_unnamed || each.source == setting_source::topic))
+      names.emplace_back(each.name);
+  return names;
+}
+
 template <class Resource>
 task<topic_outcome<wire::topic_info>> alter_topic(request_context& node, const Resource& resource,
                                                   bool validate_only) {
@@ -62,11 +76,8 @@ task<topic_outcome<wire::topic_info>> alter_topic(request_context& node, const R
     co_return known;
   settings_change change{known->policy.settings, node.chosen().retention_s,
                          runtime::level_of(node.chosen().formats)};
-  // A node without defaults leaves inherited settings to the other nodes.
-  if (node.chosen().topic_defaults.empty())
-    change.inherit_removed(known->inherited);
-  else
-    change.inherit_removed({wire::inheritable_settings.begin(), wire::inheritable_settings.end()});
+  change.inherit_removed(inherited_on_removal(
+      node, *known, std::is_same_v<Resource, alter_configs_request::alter_configs_resource>));
   auto members = collect(resource, change).and_then([&] { return change.finish(); });
   if (!members)
     co_return tl::unexpected{members.error()};

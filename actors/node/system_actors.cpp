@@ -38,10 +38,9 @@ namespace {
 
 // The start has validated the keys.
 wire::topic_settings topic_defaults_of(const config::config& values) {
-  const auto& keys = values.kafka;
-  if (!keys.inherit_defaults)
+  if (!values.kafka.inherit_defaults)
     return {};
-  return kafka::read_topic_defaults(keys.retention_s, keys.topic_settings).value();
+  return kafka::read_topic_defaults(values.kafka.retention_s, values.kafka.topic_settings).value();
 }
 
 tee_options tee_options_of(const config::config& values, const tee_reach& reach,

@@ -53,14 +53,20 @@ std::string seconds_text(std::int64_t milliseconds) {
 
 void translate_retention(translation& to, const std::string& name, const std::string& path) {
   constexpr std::int64_t century_ms = 36'500 * ms_per_day; // More could overflow in nanoseconds.
-  if (const auto time = take_milliseconds(to.settings, name, -1))
+  const auto time = take_milliseconds(to.settings, name, -1);
+  if (time == 0)
+    to.settings.reject(name, "must be at least 1, or -1 for no limit");
+  else if (time)
     to.set(path, *time < 0 || *time > century_ms ? "0" : seconds_text(*time), name);
 }
 
-void translate_topic_settings(translation& to) {
+// `own` is kafka.topic_settings of the other sources.
+void translate_topic_settings(translation& to, const std::string& own) {
   auto& settings = to.settings;
+  std::string given; // One of Kafka's settings, also if it has its usual value.
   translated_key list{"kafka.topic_settings", {}, {source::kafka, 0, {}}};
   const auto add = [&](const std::string& name, const std::string& entry) {
+    given = name;
     list.from.name += (list.text.empty() ? "" : ", ") + settings.origin_of(name).name;
     list.text += (list.text.empty() ? "" : "; ") + entry;
   };
@@ -74,6 +80,8 @@ void translate_topic_settings(translation& to) {
       settings.reject(name, "must have one value, on a line of its own");
     else if (!value.empty() && value != row.usual)
       add(name, row.topic_name + ('=' + value));
+    else if (!value.empty())
+      given = name;
   }
   const std::string policy = "log.cleanup.policy";
   if (settings.all.contains(policy) && !settings.has(policy)) {
@@ -83,6 +91,9 @@ void translate_topic_settings(translation& to) {
   const auto roll = settings.first_of({"log.roll.ms", "log.roll.hours"});
   if (const auto time = take_milliseconds(settings, roll, 1))
     add(roll, "segment.ms=" + std::to_string(*time));
+  if (!given.empty() && !own.empty() && own != list.text) // One list would replace the other.
+    settings.reject(given, "cannot be combined with kafka.topic_settings: set all defaults of "
+                           "topics in one of the two");
   if (!list.text.empty())
     to.keys.push_back(list);
   if (whole_number(settings.peek("log.retention.bytes")) >= 0)
@@ -133,7 +144,7 @@ std::string broker_name_of(std::string_view topic_setting) {
   return topic_setting == "segment.ms" ? "log.roll.ms" : "";
 }
 
-void translate_defaults(translation& to, std::size_t voters) {
+void translate_defaults(translation& to, const loaded& own, std::size_t voters) {
   to.copy("auto.create.topics.enable", "kafka.auto_create");
   to.copy("delete.topic.enable", "kafka.delete_topics");
   to.copy("num.partitions", "kafka.num_partitions");
@@ -145,7 +156,7 @@ void translate_defaults(translation& to, std::size_t voters) {
   for (const auto each : ages)
     to.settings.take(std::string{each});
   translate_retention(to, "offsets.retention.minutes", "groups.retention_s");
-  translate_topic_settings(to);
+  translate_topic_settings(to, own.values.kafka.topic_settings);
   translate_replicas(to, static_cast<std::int64_t>(voters));
   translate_limits(to);
 }

@@ -26,7 +26,7 @@ void translate_tls(translation& to, const loaded& own, const node_listeners& nod
 void translate_access(translation& to, const loaded& own, const node_listeners& nodes);
 
 /// Sets the defaults of topics, consumer groups and connections.
-void translate_defaults(translation& to, std::size_t voters);
+void translate_defaults(translation& to, const loaded& own, std::size_t voters);
 
 /// Returns the broker's name for the default of a topic's setting, or an empty text.
 [[nodiscard]] std::string broker_name_of(std::string_view topic_setting);

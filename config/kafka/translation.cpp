@@ -63,7 +63,7 @@ translation translate(const load_request& request, const loaded& own) {
   const auto nodes = translate_listeners(to, own, request, voters > 1);
   translate_tls(to, own, nodes, voters > 1);
   translate_access(to, own, nodes);
-  translate_defaults(to, voters);
+  translate_defaults(to, own, voters);
   if (!is_set(own, "kafka.inherit_defaults"))
     to.set("kafka.inherit_defaults", "true", {});
   report_remaining(to, own);

@@ -35,6 +35,8 @@
 #include "runtime/clock.hpp"
 #include "runtime/released_formats.hpp"
 #include "runtime/shell_word.hpp"
+#include "wire/retention_rule.hpp"
+#include "wire/topic_defaults.hpp"
 
 namespace lance::client::cli {
 
@@ -96,6 +98,29 @@ std::string compare_guarantees(const wire::topic_policy& wanted,
   compare("mode", wanted.mode, present.mode);
   compare("durability", wanted.durability, present.durability);
   return joined(found, "; ");
+}
+
+// Makes each inherited setting the topic's own, so that a later default cannot delete restored
+// records.
+void end_inheritance(const wire::topic_info& present, policy_difference& to) {
+  const auto& policy = present.policy;
+  auto& change = to.change;
+  for (const auto& name : present.inherited) {
+    if (wire::names_setting(change, name))
+      continue;
+    wire::set(change.settings, name, wire::value_of(policy.settings, name));
+    if (name == wire::retention_ms_setting) {
+      change.max_age_secs = policy.max_age_secs.value_or(0);
+    } else if (name == wire::retention_bytes_setting) {
+      change.max_bytes = policy.max_bytes.value_or(0);
+      if (wire::keeps_at_least(policy.settings) && !wire::names_retention_rule(change.settings))
+        wire::set(change.settings, wire::retention_rule_setting, wire::at_least_rule);
+    } else if (name == "cleanup.policy") {
+      change.compact = policy.compact;
+    }
+  }
+  if (!present.inherited.empty())
+    to.changed += std::string{to.changed.empty() ? "" : ", "} + "it inherits the brokers' defaults";
 }
 
 class restore_command {
@@ -378,8 +403,10 @@ class restore_command {
                           "' exists, and its settings cannot be compared with the saved ones, "
                           "because an ACL denies DescribeConfigs; --keep-settings restores into it "
                           "as it is");
-    if (compares && !present.settings_hidden)
+    if (compares && !present.settings_hidden) {
       plan.difference = compare_policies(topic.policy, present.policy);
+      end_inheritance(present, plan.difference);
+    }
     if (compares)
       plan.other_guarantees = compare_guarantees(policy_of(topic), present.policy);
     if (logs->size() != topic.partitions.size())

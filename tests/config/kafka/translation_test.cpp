@@ -150,7 +150,10 @@ TEST_CASE("Kafka's configuration: defaults of topics and groups") {
   CHECK(!values.kafka.delete_topics);
   CHECK(values.groups.initial_rebalance_delay_ms == 0);
   CHECK(values.groups.retention_s == 60);
-  CHECK(valid({"KAFKA_LOG_RETENTION_MS=0"}).kafka.retention_s == 1);
+  CHECK(valid({"KAFKA_LOG_RETENTION_MS=1"}).kafka.retention_s == 1);
+  for (const auto* zero : {"KAFKA_LOG_RETENTION_MS=0", "KAFKA_LOG_RETENTION_HOURS=0",
+                           "KAFKA_OFFSETS_RETENTION_MINUTES=0"})
+    CHECK_THAT(text_of(translated({zero}).errors), Catch::Contains("at least 1"));
   CHECK(valid({"KAFKA_LOG_RETENTION_HOURS=-1"}).kafka.retention_s == 0);
   CHECK(valid({"KAFKA_LOG_RETENTION_HOURS=9223372036854775807"}).kafka.retention_s == 0);
 }
@@ -221,6 +224,14 @@ TEST_CASE("Kafka's configuration: what cannot be honoured stops the start") {
   (void)files.save("", "/meta.properties");
   CHECK_THAT(text_of(load({{}, {}, {{"node.data_dir", files.path}}}).errors),
              Catch::Contains("Kafka's data"));
+}
+
+TEST_CASE("Kafka's configuration: the defaults of topics have one source") {
+  const std::string own = "LANCE_KAFKA_TOPIC_SETTINGS=cleanup.policy=compact";
+  for (const auto* other : {"KAFKA_LOG_CLEANUP_POLICY=delete", "KAFKA_MESSAGE_MAX_BYTES=9000"})
+    CHECK_THAT(text_of(translated({own, other}).errors), Catch::Contains("kafka.topic_settings"));
+  for (const auto* other : {"KAFKA_LOG_CLEANUP_POLICY=compact", "KAFKA_LOG_RETENTION_HOURS=1"})
+    CHECK(valid({own, other}).kafka.topic_settings == "cleanup.policy=compact");
 }
 
 TEST_CASE("Kafka's configuration: empty values") {

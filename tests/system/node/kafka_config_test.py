@@ -125,6 +125,37 @@ class KafkaConfiguration(harness.Test):
             altered.result()
             self.assertEqual(described(node, "cleanup.policy"), ("compact", OF_BROKER))
 
+    def test_settings_that_a_tool_writes_back_keep_the_built_in_values(self):
+        from confluent_kafka.admin import AdminClient, ConfigResource
+
+        node = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0", LOG_CLEANUP_POLICY="compact",
+                         LOG_RETENTION_BYTES=1000).start()
+        lnc(node, "topic", "create", "orders", "--max-bytes", "0", "--setting", "cleanup.policy=")
+        admin = AdminClient(client(node))
+        (result,) = admin.describe_configs([ConfigResource("topic", "orders")]).values()
+        own = {name: each.value for name, each in result.result().items() if each.source == OF_TOPIC}
+        (altered,) = admin.alter_configs(
+            [ConfigResource("topic", "orders", set_config=own | {"max.message.bytes": "9000"})]).values()
+        altered.result()
+        for name, value in (("cleanup.policy", "delete"), ("retention.bytes", "-1"),
+                            ("max.message.bytes", "9000")):
+            self.assertEqual(described(node, name)[0], value)
+
+    def test_a_restore_ends_the_inheritance_of_an_existing_topic(self):
+        source, target = (self.node(LISTENERS="PLAINTEXT://127.0.0.1:0", LOG_RETENTION_HOURS=2,
+                                    LOG_RETENTION_BYTES=99000000).start() for _ in range(2))
+        self.assertIsNone(send(client(source)))
+        lnc(source, "backup", self.root / "saved")
+        lnc(target, "topic", "create", "orders")
+        lnc(target, "restore", self.root / "saved")
+        restart(target, KAFKA_LOG_RETENTION_HOURS=1, KAFKA_LOG_RETENTION_BYTES=1000,
+                KAFKA_LOG_CLEANUP_POLICY="compact")
+        lnc(target, "topic", "create", "later")  # The controller has now seen the defaults.
+        for name, value in (("retention.ms", "7200000"), ("retention.bytes", "99000000"),
+                            ("cleanup.policy", "delete")):
+            self.assertEqual(described(target, name)[0], value)
+        self.assertIn("at-least", lnc(target, "topic", "describe", "orders").text)
+
     def test_a_raised_default_holds_from_the_start(self):
         node = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0", LOG_RETENTION_MS=-1,
                          LOG_RETENTION_CHECK_INTERVAL_MS=1000).start()
