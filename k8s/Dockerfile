@@ -20,5 +20,6 @@ COPY --from=build /image/ /
 ENV PATH=/usr/local/bin:/usr/bin:/bin
 USER 1992:1992
 WORKDIR /var/lib/lance
+VOLUME /var/lib/lance-anonymous
 HEALTHCHECK --interval=2s --start-period=300s --retries=15 CMD ["/usr/share/lance/image/health"]
 ENTRYPOINT ["/usr/share/lance/image/entrypoint"]

@@ -33,15 +33,16 @@ SCRIPTS = "/usr/share/lance/image"
 CONFIG: dict[str, object] = {
     "Env": [f"PATH=/usr/local/bin:{SYSTEM_PATH}"], "User": f"{USER}:{USER}",
     "WorkingDir": "/var/lib/lance", "Entrypoint": [f"{SCRIPTS}/entrypoint"],
+    "Volumes": {"/var/lib/lance-anonymous": {}},
     "Healthcheck": {"Test": ["CMD", f"{SCRIPTS}/health"], "Interval": 2 * 10**9,
                     "StartPeriod": 300 * 10**9, "Retries": 15}}
 # Every user may write to these folders, and so to a new volume, which inherits the folder's mode.
 DATA_FOLDERS = """var/lib/lance var/lib/lance/data var/lib/kafka var/lib/kafka/data bitnami
 bitnami/kafka bitnami/kafka/data kafka kafka/kafka-logs tmp/kraft-combined-logs tmp/kafka-logs data
 opt/kafka/data opt/kafka/logs opt/kafka/kafka-logs var/log/kafka var/kafka-logs
-var/lib/kafka-logs""".split()
+var/lib/kafka-logs var/lib/lance-anonymous""".split()
 KAFKA_TOOLS = """acls broker-api-versions cluster configs console-consumer console-producer
-consumer-groups metadata-quorum storage topics""".split()
+consumer-groups get-offsets metadata-quorum storage topics""".split()
 
 # An entry of an archive is a file to copy, the content of a file, the target of a symbolic link, or
 # None for a folder.
@@ -198,7 +199,7 @@ def kafka_paths() -> Files:
     """The function returns what compose files and Testcontainers expect in Kafka's images."""
     files: Files = dict.fromkeys(DATA_FOLDERS)
     for tool in KAFKA_TOOLS:
-        script = f"{SCRIPTS}/kafka-{'topics' if tool == 'topics' else 'tool'}"
+        script = f"{SCRIPTS}/kafka-{tool if tool in ('configs', 'topics') else 'tool'}"
         for folder in ("usr/bin", "opt/kafka/bin", "opt/bitnami/kafka/bin"):
             files[f"{folder}/kafka-{tool}"] = files[f"{folder}/kafka-{tool}.sh"] = script
     for path in ("etc/kafka/docker/run", "etc/confluent/docker/launch", "usr/bin/start-kafka.sh",

@@ -30,11 +30,15 @@ get_int() { # bytes variable
   printf -v "$2" %d $((16#$hex << (64 - 8 * $1) >> (64 - 8 * $1)))
 }
 get_string() { # variable
-  local length escapes=
-  get_int 2 length
+  local size
+  get_int 2 size
+  get_text "$size" "$1"
+}
+get_text() { # bytes variable
+  local length=$1 escapes=
   ((at + length <= ${#response[@]})) || fail "the response of $server is truncated"
   while ((length-- > 0)); do escapes+=\\x${response[at++]}; done
-  printf -v "$1" %b "$escapes"
+  printf -v "$2" %b "$escapes"
 }
 get_ids() { # variable
   local left id ids=

@@ -97,6 +97,16 @@ class Compose(Engine):
             "kafka-topics --bootstrap-server kafka:19092 --create --topic a >&2; "
             "/opt/kafka/bin/kafka-topics.sh --bootstrap-server kafka:19092 --list'"), "a\norders\n")
 
+    def test_records_without_a_volume_survive_a_changed_variable(self):
+        file = Path(harness.temp_dir()) / "compose.yaml"
+        compose = f"docker compose -p plain -f {file}"
+        self.addCleanup(self.shell, f"{compose} down -v")
+        for hours, command in ((1, "produce -t a --data kept"), (2, "consume -t a")):
+            file.write_text("services: {kafka: {image: 'lance:test', environment: "
+                            f"{{KAFKA_LOG_DIRS: /var/lib/kafka/data, KAFKA_LOG_RETENTION_HOURS: {hours}}}}}}}")
+            output = self.shell(f"{compose} up --wait >&2; {compose} exec -T kafka lnc {command}")
+        self.assertEqual(output, "kept\n")
+
     def test_three_nodes_survive_the_loss_of_one(self):
         compose = self.up("three-nodes")
         self.shell(f"{compose} exec -T kafka-2 cub kafka-ready -b kafka-3:19092 3 30")

@@ -56,6 +56,7 @@ class Wrappers(Scripts):
                               "kafka-topics --list --zookeeper localhost": "--bootstrap-server",
                               "kafka-topics --create --partitions 1+1": "takes a number",
                               "kafka-topics --list --command-config none": "cannot read",
+                              "kafka-configs --alter --user a --add-config request_percentage=1": "lnc quota",
                               "kafka-storage format --add-scram x": "lnc user"}.items():
             self.assertIn(cure, self.shell(command, 2))
 
@@ -101,12 +102,12 @@ class Entrypoint(Scripts):
         wait_for(log.read_text, lambda text: awaited in text)
 
     def test_a_healthy_node_has_its_topics(self):
-        self.start("RECOVERY to RUNNING", KAFKA_CREATE_TOPICS="a:2:1,\n b:1:1:compact,",
+        self.start("RECOVERY to RUNNING", KAFKA_CREATE_TOPICS="a:2:1:delete:500,\n b:1:1:compact --config=segment.ms=9000,",
                    KAFKA_LISTENERS="PLAINTEXT://_{HOSTNAME_COMMAND}:0",
                    HOSTNAME_COMMAND="echo 127.0.0.1")
         self.shell("until health; do sleep 0.1; done")
         self.assertRegex(self.shell("kafka-topics --zookeeper localhost --describe"),
-                         "(?s)a\tPartitionCount: 2.*b\t.*cleanup.policy=compact")
+                         "(?s)a\tPartitionCount: 2.*b\t.*cleanup.policy=compact.*segment.ms=9000")
 
     def test_a_listener_on_the_loopback_address_gets_a_notice(self):
         self.start("For clients outside the container, use PLAINTEXT://0.0.0.0:")
@@ -142,6 +143,22 @@ class Entrypoint(Scripts):
                 "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
                 f'sasl.jaas.config={module} username="ann" password="{password}";\n')
             self.assertNotIn(password, self.shell(topics + " --command-config client", code))
+
+    def test_bitnamis_users_replace_its_generated_file_and_the_wrapper_adds_one_for_scram(self):
+        module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+        self.start("RECOVERY to RUNNING", KAFKA_LISTENERS="SASL_PLAINTEXT://127.0.0.1:0",
+                   KAFKA_CFG_SASL_ENABLED_MECHANISMS="PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+                   KAFKA_CLIENT_USERS="ann", KAFKA_CLIENT_PASSWORDS="secret",
+                   KAFKA_OPTS="-Djava.security.auth.login.config=/opt/bitnami/kafka/config/kafka_jaas.conf")
+        (self.place / "client").write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
+                                           f'sasl.jaas.config={module} username="ann" password="secret";\n')
+        add = ("kafka-configs --bootstrap-server $(<state/server) --command-config client --alter "
+               "--entity-type users --entity-name bob --add-config ")
+        self.shell(add + "'SCRAM-SHA-256=[iterations=8192,password=o,n e],SCRAM-SHA-512=[password=two]'")
+        self.assertIn("iterations", self.shell(add + "'SCRAM-SHA-256=[iterations=1000,password=x]'", 1))
+        for bits, password, code in ((256, "o,n e", 0), (512, "two", 0), (512, "three", 1)):
+            self.shell("kcat -L -m 3 -b $(<state/server) -X security.protocol=SASL_PLAINTEXT -X sasl.username=bob "
+                       f"-X sasl.mechanism=SCRAM-SHA-{bits} -X 'sasl.password={password}'", code)
 
 
 if __name__ == "__main__":

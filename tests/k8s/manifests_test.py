@@ -305,6 +305,7 @@ class Image(harness.Test):
         self.assertEqual(final.splitlines(), [
             "scratch", "COPY --from=build /image/ /", "ENV " + " ".join(config.pop("Env")),
             "USER " + config.pop("User"), "WORKDIR " + config.pop("WorkingDir"),
+            "VOLUME " + " ".join(config.pop("Volumes")),
             f"HEALTHCHECK --interval={health['Interval'] // 10**9}s "
             f"--start-period={health['StartPeriod'] // 10**9}s --retries={health['Retries']} "
             f"CMD {json.dumps(health['Test'][1:])}",
