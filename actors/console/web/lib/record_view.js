@@ -133,11 +133,26 @@ function withLongerPayloads(topic, listed) {
   return longer && recordKey(longer) === recordKey(listed) ? longer : listed;
 }
 
+/** @param {LogRecord} record @param {Parameters<typeof payloadOr>[2]} line */
+function headerLines({ headers, header_count: count }, line) {
+  return [
+    headers.map((each) =>
+      h(
+        "div",
+        {},
+        h("code.muted", {}, `${visible(each.name)}: `),
+        payloadOr(each.value, "null", line),
+      ),
+    ),
+    count > headers.length && h("em.muted", {}, `${count - headers.length} not shown`),
+  ];
+}
+
 /** @param {string} topic @param {LogRecord} listed */
 export function recordView(topic, listed) {
   const { partition } = listed;
   const record = withLongerPayloads(topic, listed);
-  const { key, value, headers } = record;
+  const { key, value } = record;
   const state = remember(`format ${topic}`, () => ({ format: "" }));
   const json = value && asJson(value);
   const isBinary = value?.base64 && value.json === undefined;
@@ -161,18 +176,7 @@ export function recordView(topic, listed) {
         Key: payloadOr(key, "none", line),
         "Key schema": schemaText(key),
         "Key type": typeText(key),
-        Headers: record.header_count > 0 && [
-          headers.map((each) =>
-            h(
-              "div",
-              {},
-              h("code.muted", {}, `${visible(each.name)}: `),
-              payloadOr(each.value, "null", line),
-            ),
-          ),
-          record.header_count > headers.length &&
-            h("em.muted", {}, `${record.header_count - headers.length} not shown`),
-        ],
+        Headers: record.header_count > 0 && headerLines(record, line),
         Value: payloadOr(value, "tombstone", (payload) => bytes(payload.bytes)),
         "Value schema": schemaText(value),
         "Value type": typeText(value),
