@@ -29,7 +29,8 @@ std::string_view common_cleanup(std::string_view first, std::string_view second)
 double rank_of_value(std::string_view name, std::string_view value) noexcept {
   if (name == "message.timestamp.type")
     return value == "LogAppendTime" ? 0 : 1;
-  const auto number = real_in(value.empty() ? find_setting(name)->default_value : value);
+  const auto* const known = find_setting(name);
+  const auto number = real_in(value.empty() && known != nullptr ? known->default_value : value);
   return number && *number >= 0 ? *number : std::numeric_limits<double>::infinity();
 }
 

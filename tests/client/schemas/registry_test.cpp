@@ -35,7 +35,7 @@ struct scripted_registry {
   /// Answers the oldest request with a schema, and the following one as a registry without
   /// contexts.
   std::string answer_schema(std::string body) {
-    const auto url = answer(std::move(body));
+    auto url = answer(std::move(body));
     REQUIRE(open.back().first == "http://r/contexts");
     const auto newest = std::move(open.back());
     open.pop_back();
