@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* elected_soon = "a leader is elected within seconds";
 /// A log that cannot have a majority is given so long, because the facts may be out of date.
-constexpr std::uint64_t election_patience_secs = 5;
+constexpr std::uint64_t election_timeout_secs = 5;
 
 struct absent_nodes {
   absent_nodes(const node_ids& gone, const node_ids& all_replaced) {
@@ -90,7 +90,7 @@ std::string recovery_advice::other_remedy(const wire::cluster_log& log) const {
   // The voters may have changed after the last report, so a majority of them is trusted for a time.
   const bool may_elect =
       gone.empty() || (view_.offline_of(voters).size() * 2 < voters.size() && !absent.known_loss());
-  if (log.leaderless_secs < (may_elect ? wire::majority_patience_secs : election_patience_secs)) {
+  if (log.leaderless_secs < (may_elect ? wire::majority_patience_secs : election_timeout_secs)) {
     if (gone.empty() && log.voters.empty())
       return std::string{"it is being created, or "} + elected_soon;
     return may_elect || absent.stopped.empty() ? elected_soon : absent.first_step();
@@ -127,10 +127,10 @@ std::string advice_without_controller(const health_facts& facts) {
     (state == wire::peer_state::connected ? intact : gone).emplace_back(id);
   std::ranges::sort(intact);
   const absent_nodes absent{gone, facts.replaced};
-  const auto patience_secs = absent.known_loss()
-                                 ? (status.quorum_available ? 3 : 1) * election_patience_secs
-                                 : wire::majority_patience_secs;
-  const bool waits = status.no_majority_secs < patience_secs;
+  const auto timeout_secs = absent.known_loss()
+                                ? (status.quorum_available ? 3 : 1) * election_timeout_secs
+                                : wire::majority_patience_secs;
+  const bool waits = status.no_majority_secs < timeout_secs;
   auto text = absent.first_step();
   if (!absent.stopped.empty())
     text += ", or restore the network to them: until then topics cannot change";
