@@ -63,11 +63,13 @@
 //                          the setting `lance.retention.rule` of topics
 //                          the setting `lance.producer.id.expiration.ms` of topics
 //                          the setting `lance.inherited` of topics
-//                          consumer groups: their settings, and members of both of Kafka's
-//                          protocols replication factors of single partitions mirrors: the source's
-//                          offset beside a committed one, further kinds of marks, the step
-//                          `quieting` before `sealing`, and reports of forwarders the entry with a
-//                          source's choice for tokens without groups
+//                          consumer groups: their settings; members of both of Kafka's protocols
+//                          events, starts and habits of consumer groups, and their changes in the
+//                            history
+//                          replication factors of single partitions
+//                          mirrors: the source's offset beside a committed one, further kinds of
+//                            marks, the step `quieting` before `sealing`, reports of forwarders
+//                          the entry with a source's choice for tokens without groups
 //
 // A level never goes back. New data directories and new clusters begin with the newest one.
 //

@@ -17,6 +17,7 @@
 #include "runtime/bytes.hpp"
 #include "runtime/result.hpp"
 #include "runtime/types.hpp"
+#include "wire/group_events.hpp"
 #include "wire/group_gaps.hpp"
 #include "wire/layout.hpp"
 
@@ -312,6 +313,9 @@ struct group_list {
 
 /// DescribeGroup (46) and DeleteGroup (48) are the group's name alone.
 [[nodiscard]] std::vector<std::byte> encode_group_name(std::string_view group);
+/// With this byte after the name, DescribeGroup also answers for a group that has only events, and
+/// adds `former`. Servers before 0.6.0 ignore the byte.
+inline constexpr std::byte describe_former_offsets{1};
 
 struct group_member_info {
   std::string name{};
@@ -393,6 +397,9 @@ struct group_description {
   // The group's own settings; 0: not set.
   std::uint32_t consumer_session_timeout_ms = 0;
   std::uint32_t consumer_heartbeat_interval_ms = 0;
+  std::vector<group_event> events{}; ///< The newest event is first.
+  /// The offsets that the event with an `undo` has replaced; see describe_former_offsets.
+  std::vector<group_partition_info> former{};
   static void layout(auto& self, auto& io) {
     io("name", self.name);
     io("coordinator", self.coordinator);
@@ -410,6 +417,8 @@ struct group_description {
     io("gaps", self.gaps, {.sparse = true});
     io("consumer_session_timeout_ms", self.consumer_session_timeout_ms, {.sparse = true});
     io("consumer_heartbeat_interval_ms", self.consumer_heartbeat_interval_ms, {.sparse = true});
+    io("events", self.events, {.sparse = true});
+    io("former", self.former, {.sparse = true});
   }
   friend bool operator==(const group_description&, const group_description&) = default;
 };

@@ -41,6 +41,7 @@ struct group_gap {
   bool perhaps_read = false;
   bool likely_read = false;
   bool merged = false;
+  bool topic_deleted = false; ///< The cause is `delete_records` then, which released readers know.
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);
     io("partition", self.partition);
@@ -54,6 +55,7 @@ struct group_gap {
     io("perhaps_read", self.perhaps_read);
     io("likely_read", self.likely_read);
     io("merged", self.merged);
+    io("topic_deleted", self.topic_deleted, {.sparse = true});
   }
   friend bool operator==(const group_gap&, const group_gap&) = default;
 };

@@ -52,8 +52,10 @@ struct warning {
   // A caller gets the warning only if it may see all these topics and groups.
   std::vector<std::string> topics{};
   std::vector<std::string> groups{};
+  bool advice = false; ///< The node has seen no harm, whatever the severity of the kind is.
   static void layout(auto& self, auto& io) {
     io("kind", self.kind);
+    io("advice", self.advice, {.sparse = true});
     io("subject", self.subject, {.sparse = true});
     io("cause", self.cause);
     io("remedy", self.remedy);
@@ -94,6 +96,9 @@ struct stuck_partition {
   std::uint32_t departures = 0; ///< A departure is a member that left or timed out.
   /// The member counts consumers that started on the record and ended without a commit.
   std::uint32_t failed_attempts = 0;
+  /// Consumers keep failing only in this partition, while the group commits in others.
+  bool suspect = false;
+  bool unread = false; ///< The group reads the topic, but has never committed in the partition.
   static void layout(auto& self, auto& io) {
     io("topic", self.topic);
     io("partition", self.partition);
@@ -104,6 +109,8 @@ struct stuck_partition {
     io("host", self.host);
     io("departures", self.departures);
     io("failed_attempts", self.failed_attempts);
+    io("suspect", self.suspect, {.sparse = true});
+    io("unread", self.unread, {.sparse = true});
   }
 };
 
@@ -129,6 +136,9 @@ struct group_symptoms {
   std::vector<warning> warnings{};
   std::optional<slowest_partition> slowest{}; ///< Only a group that lags has the value.
   std::optional<member_loop> loop{};
+  bool advice = false;        ///< The status is unusual, but the coordinator has seen no harm.
+  std::uint64_t usual_ms = 0; ///< Records usually wait so long, if that exceeds the default limit.
+  bool subscriptions_differ = false;
   static void layout(auto& self, auto& io) {
     io("name", self.name);
     io("protocol", self.protocol);
@@ -148,6 +158,9 @@ struct group_symptoms {
     io("last_departure", self.last_departure, {.sparse = true});
     io("slowest", self.slowest, {.sparse = true});
     io("loop", self.loop, {.sparse = true});
+    io("advice", self.advice, {.sparse = true});
+    io("usual_ms", self.usual_ms, {.sparse = true});
+    io("subscriptions_differ", self.subscriptions_differ, {.sparse = true});
   }
 };
 
@@ -253,6 +266,16 @@ struct share_symptoms {
   }
 };
 
+/// Producers with ids like that of this open transaction have needed up to `usual_ms` to commit.
+struct transaction_habit {
+  std::string id{};
+  std::uint64_t usual_ms = 0;
+  static void layout(auto& self, auto& io) {
+    io("id", self.id);
+    io("usual_ms", self.usual_ms);
+  }
+};
+
 struct node_symptoms {
   std::string version{};
   std::vector<group_symptoms> groups{}; ///< The node coordinates the groups. The worst is first.
@@ -267,6 +290,7 @@ struct node_symptoms {
   std::uint32_t omitted_warnings = 0;
   /// The report is absent if the node has no bucket and no topic is tiered.
   std::optional<remote_report> remote{};
+  std::vector<transaction_habit> transactions{};
   static void layout(auto& self, auto& io) {
     io("version", self.version);
     io("groups", self.groups);
@@ -279,6 +303,7 @@ struct node_symptoms {
     io("warnings", self.warnings, {.sparse = true});
     io("omitted_warnings", self.omitted_warnings, {.sparse = true});
     io("remote", self.remote, {.sparse = true});
+    io("transactions", self.transactions, {.sparse = true});
   }
 };
 

@@ -73,7 +73,7 @@ std::string change_authors::take(requested_change what, std::string_view subject
   const std::scoped_lock lock{guard_};
   std::erase_if(requests_, [&](const request& each) { return each.time_ms + kept_ms < now_ms; });
   const auto explains = [&](const request& each) {
-    return each.what == what && each.subject == subject;
+    return each.what == what && each.subject == subject && !each.taken;
   };
   std::string authors;
   for (const auto& each : requests_)
@@ -82,7 +82,17 @@ std::string change_authors::take(requested_change what, std::string_view subject
   // With several authors it is unknown whose request this was, so all requests stay.
   if (const auto first = std::ranges::find_if(requests_, explains);
       first != requests_.end() && first->author == authors)
-    requests_.erase(first);
+    first->taken = true;
+  return authors;
+}
+
+std::string change_authors::peek(requested_change what, std::string_view subject,
+                                 std::uint64_t now_ms) {
+  const std::scoped_lock lock{guard_};
+  std::string authors;
+  for (const auto& each : requests_)
+    if (each.what == what && each.subject == subject && each.time_ms + kept_ms >= now_ms)
+      add_author(authors, each.author);
   return authors;
 }
 

@@ -52,6 +52,9 @@ class change_authors {
   /// Returns who has asked for the change, or an empty text. A request explains only one change.
   [[nodiscard]] std::string take(requested_change what, std::string_view subject,
                                  std::uint64_t now_ms);
+  /// Does the same, also after take(), and changes nothing.
+  [[nodiscard]] std::string peek(requested_change what, std::string_view subject,
+                                 std::uint64_t now_ms);
 
  private:
   struct request {
@@ -59,6 +62,7 @@ class change_authors {
     std::string subject;
     std::string author;
     std::uint64_t time_ms;
+    bool taken = false;
   };
 
   std::mutex guard_;

@@ -42,6 +42,7 @@ json group_outline(const wire::group_symptoms& group, std::uint64_t now_ms) {
           {"protocol", group.protocol},
           {"status", wire::to_text(group.status)},
           {"since_ms", is_problem(group.status) ? json(now_ms - group.age_ms) : json{}},
+          {"advice", group.advice},
           {"members", group.members},
           {"topics", group.topics},
           {"missed_records", group.missed_records},
@@ -216,6 +217,15 @@ json gaps_json(const wire::group_description& group) {
   return rows;
 }
 
+json events_json(const request& asked, const wire::group_description& group) {
+  auto rows = json::array();
+  for (auto each : group.events) {
+    each.undo = each.undo.empty() ? "" : asked.addressed(each.undo);
+    rows.emplace_back(wire::json_writer::value_of(each))["text"] = wire::text_of(each);
+  }
+  return rows;
+}
+
 json rebalances_json(const wire::group_description& group, std::uint64_t now_ms) {
   auto rows = json::array();
   for (auto each = group.recent.rbegin(); each != group.recent.rend(); ++each)
@@ -339,6 +349,7 @@ response answer_group(const request& asked) {
                {"outliers", order->outliers()},
                {"missed_records", group->missed_records},
                {"gaps", gaps_json(*group)},
+               {"events", events_json(asked, *group)},
                {"stuck", stuck_json(symptoms, now_ms)},
                {"rebalances", rebalances_json(*group, now_ms)},
                {"transactions", std::move(holders)},

@@ -356,9 +356,11 @@ void group_actor::look_at_topics() {
 
 void group_actor::look_at_lags() {
   const auto checks = options_.lags->take_checks();
+  const auto entries = options_.lags->take_entries();
   for (const auto& one : logs_) {
     one->core.start_gaps();
     one->core.note_checks(checks);
+    one->core.note_findings(entries);
   }
   if (lag_searches_ > 0 || !options_.lags->rested())
     return;
@@ -601,6 +603,11 @@ void group_actor::reply(const reply_address& to, command code, byte_view payload
 
 void group_actor::refuse(const reply_address& to, errc code, const std::string& sentence) {
   reply(to, command::error_response, as_bytes(wire::error_text(code, sentence)));
+}
+
+void group_actor::event_recorded(const std::string& group, const wire::group_event& event) {
+  if (options_.note_event)
+    options_.note_event(group, event);
 }
 
 void group_actor::rebalanced(const std::string& group, const cluster::rebalance_event& what) {

@@ -45,6 +45,8 @@ struct group_actor_options {
   share_board* shares = nullptr;      ///< The board outlives the actor.
   /// Idle groups are kept so long. Without a value, the version that made the cluster decides.
   std::optional<std::uint64_t> retention_s{};
+  /// The actor calls the function, if there is one, for each event that operators should see.
+  std::function<void(const std::string& group, const wire::group_event&)> note_event{};
 };
 
 class group_actor final : public caf::event_based_actor,
@@ -90,6 +92,7 @@ class group_actor final : public caf::event_based_actor,
   void refuse(const reply_address& to, errc code, const std::string& sentence) override;
   void rebalanced(const std::string& group, const cluster::rebalance_event& what) override;
   void call_coordinator(log_id log, node_call call) override;
+  void event_recorded(const std::string& group, const wire::group_event& event) override;
 
   // -- transaction_log_host
   void call_for_transaction(log_id log, node_call call) override;

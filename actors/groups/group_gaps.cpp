@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "actors/clients/change_authors.hpp"
 #include "actors/groups/group_log.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
@@ -52,6 +53,17 @@ void group_log::add_gaps(lag_slice::group& to,
   if (!table_.tracks_gaps() || group.origin.is_copy())
     return;
   to.gaps = summary_of(group.gaps, to.description, topics_, gap_clock_ms());
+  std::uint64_t deleted_records = 0;
+  for (const auto& each : table_.events().of(group.row.name))
+    if (each.kind == wire::group_event_kind::deleted)
+      deleted_records = 0;
+    else if (each.kind == wire::group_event_kind::topic_deleted)
+      deleted_records += each.unread;
+  to.gaps.missed_records += deleted_records;
+  for (const auto& [topic, partitions] : group.gaps.widths())
+    to.first_widths.emplace(topics_.name_of(topic), partitions);
+  to.has_level_6 = table_.tracks_events();
+  add_unstarted(to, group);
   std::set<log_id> assigned;
   for (const auto& each : to.description.partitions)
     if (!each.owner.empty())
@@ -80,6 +92,26 @@ void group_log::add_gaps(lag_slice::group& to,
     tags = {wire::unnamed_reader};
   for (const auto& each : to.description.members)
     tags.push_back(wire::tag_of_reader(each.client, each.host));
+}
+
+// A member with `latest` asks for the end soon after its assignment, so a start that is noted later
+// is not before the member's own. Starts are left out while groups are short of memory.
+void group_log::add_unstarted(lag_slice::group& to,
+                              const cluster::group_table::group_state& group) const {
+  constexpr std::uint64_t assigned_for_ms = 2'000;
+  const auto& recent = to.description.recent;
+  if (!table_.tracks_events() || saturation() >= runtime::share_warning ||
+      (!recent.empty() && recent.back().age_ms < assigned_for_ms))
+    return;
+  for (const auto& each : to.description.partitions) {
+    const auto topic =
+        each.owner.empty() || each.committed ? std::nullopt : topics_.find(each.topic);
+    if (!topic)
+      continue;
+    const cluster::topic_partition at{*topic, each.partition};
+    if (!group.offsets.contains(at) && !group.gaps.starts().contains(at) && !group.gaps.is_new(at))
+      to.unstarted.emplace_back(each.log, cluster::gap_start{at, 0, group.row.revision});
+  }
 }
 
 void group_log::note_former_readers() {
@@ -122,25 +154,32 @@ void group_log::list_gaps(wire::group_description& to, const cluster::gap_book& 
 result<cluster::group_entry> group_log::as_reset(result<cluster::group_entry> planned,
                                                  const caller* who) const {
   auto* kept = planned ? std::get_if<cluster::group_offsets_kept>(&*planned) : nullptr;
-  if (kept == nullptr || !table_.tracks_gaps() || table_.find(kept->group)->offsets.empty())
+  if (kept == nullptr || !table_.tracks_gaps())
     return planned;
-  auto by = who == nullptr ? caller{}.name() : who->name();
-  if (who != nullptr && !who->known() && !who->address.empty())
-    by += " at " + who->address;
-  if (by.size() > cluster::gap_author_bytes_max)
-    by.resize(cluster::gap_author_bytes_max);
+  // The first offsets of a new group replace nothing.
+  if (const auto& group = *table_.find(kept->group); group.offsets.empty() &&
+                                                     group.gaps.starts().empty() &&
+                                                     table_.events().of(kept->group).empty())
+    return planned;
+  static_assert(author_bytes_max <= cluster::gap_author_bytes_max);
+  auto by = author_of(who == nullptr ? caller{} : *who);
   return cluster::offsets_reset{std::move(kept->group), std::move(by), gap_clock_ms(),
                                 std::move(kept->offsets)};
 }
 
 // Kafka's tools reset offsets with the request of a consumer that assigns itself. Such a consumer
-// usually has a group of its own, and knows the leader epoch of what it has fetched.
+// usually has a group of its own, knows the leader epoch of what it has fetched, and moves forward.
 bool group_log::is_reset(const wire::commit_classic_group_request& asked) const {
   const auto* group = table_.find(asked.group);
-  return asked.member.empty() && asked.instance.empty() && group != nullptr &&
-         group->has_had_members() && !group->has_members() &&
-         std::ranges::none_of(asked.offsets,
-                              [](const auto& each) { return each.leader_epoch.has_value(); });
+  if (!asked.member.empty() || !asked.instance.empty() || group == nullptr ||
+      group->has_members() ||
+      std::ranges::any_of(asked.offsets, [](const auto& each) { return !!each.leader_epoch; }))
+    return false;
+  const auto moves_back = [&](const wire::group_offset& each) {
+    return each.record && each.record->value < group->record_at(each.at).value_or(0);
+  };
+  return group->has_had_members() ||
+         (table_.tracks_events() && std::ranges::any_of(asked.offsets, moves_back));
 }
 
 // The log gets one line for each group whose gaps the entry has increased.

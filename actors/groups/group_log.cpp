@@ -94,7 +94,12 @@ result<errc> group_log::apply(byte_view entry, std::uint64_t now_ns) {
   if (!journal_.leads())
     count_memory();
   else if (const auto* expired = std::get_if<cluster::groups_expired>(&*decoded))
-    log_expiry(*expired);
+    log_expiry(expired->groups);
+  else if (const auto* discarded = std::get_if<cluster::groups_discarded>(&*decoded);
+           discarded != nullptr && discarded->cause == wire::group_event_kind::expired)
+    log_expiry(discarded->groups);
+  else if (const auto* noted = std::get_if<cluster::event_noted>(&*decoded))
+    announce_event(*noted);
   else if (taken)
     follow_kind(*decoded);
   return taken ? errc{} : taken.error().code;
@@ -237,6 +242,7 @@ void group_log::rebalanced(const std::string& group, const cluster::rebalance_ev
   // A consumer that crashes at once joins and leaves between two calls of forget_unused_groups().
   if (const auto unused = unused_since_ns_.find(group); unused != unused_since_ns_.end())
     unused->second = now_ns_;
+  resume_from_events(group);
   host_.rebalanced(group, what);
 }
 
@@ -316,13 +322,16 @@ void group_log::forget_deleted_topics() {
     auto topics = committed_topics(group);
     for (const auto at : group.pending.partitions())
       topics.push_back(at.topic);
+    for (const auto& [at, start] : group.gaps.starts())
+      if (topics.empty() || topics.back() != at.topic)
+        topics.push_back(at.topic);
     for (const auto topic : topics)
       if (topics_.deleted(topic) && !forgetting_.contains(topic))
         gone.insert(topic);
   }
   for (const auto topic : gone) {
     forgetting_.insert(topic);
-    journal_.append(encode(group_entry{cluster::topic_forgotten{topic}}),
+    journal_.append(encode(removal_of(topic)),
                     [this, topic](const auto&) { forgetting_.erase(topic); });
   }
 }
@@ -343,11 +352,10 @@ void group_log::forget_unused_groups() {
     if (is_wanted(name) || now_ns_ - since_ns < unused_ns)
       continue;
     since_ns = now_ns_; // tried again if it does not work
-    auto planned = table_.plan_remove(name);
-    if (!planned || !classic_.release(name))
+    if (!table_.plan_remove(name) || !classic_.release(name))
       continue;
     led_.erase(name);
-    journal_.append(encode(*planned), [](const auto&) {});
+    journal_.append(encode(removal_of({name}, wire::group_event_kind::unused)), [](const auto&) {});
   }
 }
 
@@ -425,7 +433,7 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
       return set_offsets(to, asked, request.who.get());
     }
   case command::delete_group:
-    return remove(to, std::string{*group});
+    return remove(to, std::string{*group}, request.who.get());
   case command::remove_group_member:
     return send_away(to, payload, now_ns);
   case command::classic_group:
@@ -655,7 +663,7 @@ void group_log::set_offsets(const reply_address& to,
   append_offsets(to, asked->group, as_reset(std::move(planned), who), memory_claim::newcomer);
 }
 
-void group_log::remove(const reply_address& to, const std::string& group) {
+void group_log::remove(const reply_address& to, const std::string& group, const caller* who) {
   const auto* state = table_.find(group);
   if (state == nullptr)
     return host_.refuse(to, errc::unknown_member, no_such_group(group));
@@ -666,19 +674,30 @@ void group_log::remove(const reply_address& to, const std::string& group) {
         to, errc::invalid_request,
         "the consumer group has members: stop them first, or remove them with lnc group kick");
   led_.erase(group);
-  append(to, table_.plan_remove(group));
+  append(to, removal_of({group}, wire::group_event_kind::deleted, who));
 }
 
 void group_log::describe(const control_request& request, const std::string& group,
                          std::uint64_t now_ns) {
   const auto& to = request.from;
   const auto* state = table_.find(group);
-  if (state == nullptr)
-    return host_.refuse(to, errc::unknown_member, no_such_group(group));
-  auto description = described(*state, unread_partitions::listed, now_ns);
   const visible_names visible{settings_.access, request.who.get()};
+  const bool with_former = request.payload.size() == 1 + group.size() + 1 &&
+                           request.payload.back() == wire::describe_former_offsets;
+  if (state == nullptr) {
+    wire::group_description gone{.name = group, .coordinator = settings_.node};
+    list_events(gone, visible, with_former);
+    if (gone.events.empty())
+      return host_.refuse(to, errc::unknown_member, no_such_group(group));
+    if (!with_former)
+      return host_.refuse(to, errc::unknown_member,
+                          no_such_group(group) + ": it " + text_of(gone.events.front()));
+    return host_.reply(to, command::topic_response, as_bytes(encode(gone)));
+  }
+  auto description = described(*state, unread_partitions::listed, now_ns);
   std::erase_if(description.partitions, [&](const auto& each) { return !visible.has(each.topic); });
   list_gaps(description, state->gaps, visible);
+  list_events(description, visible, with_former);
   places_.find({&group, 1}, now_ns, [this, to, told = std::move(description)](auto found) mutable {
     if (!journal_.leads()) // The search was cut short.
       return refuse(to, errc::forward_failed);
@@ -735,9 +754,11 @@ bool group_log::fill(lag_slice& slice, std::string& last_group, std::uint64_t no
                          at->second.offsets.empty() ? past_subscriptions_.topics_of(at->first)
                                                     : committed_topics(at->second)};
     add_gaps(one, at->second);
+    one.habits = at->second.habits;
     slice.add(std::move(one), topics_);
     last_group = at->first;
   }
+  add_events(slice);
   return true;
 }
 

@@ -67,6 +67,8 @@ class group_log_host {
   virtual void call_coordinator(log_id log, node_call call) = 0;
   /// A group's partitions were shared out anew.
   virtual void rebalanced(const std::string& group, const cluster::rebalance_event& what) = 0;
+  /// The coordinator has completed an event that an operator has caused, or that harms the group.
+  virtual void event_recorded(const std::string& group, const wire::group_event& event) = 0;
 
  protected:
   ~group_log_host() = default;
@@ -115,6 +117,8 @@ class group_log final : public state_machine {
   void start_reset_marks();
   /// Writes the checks that belong to groups of this log.
   void note_checks(std::span<const cluster::group_gap_check> checks);
+  /// Writes the starts, habits and events that belong to groups of this log.
+  void note_findings(std::span<const cluster::group_entry> entries);
   /// Serves MirrorGroups. The caller has checked that all groups belong to this log.
   void change_mirrored(const reply_address& to, const wire::mirror_groups_request& asked,
                        std::uint64_t now_ns);
@@ -180,11 +184,28 @@ class group_log final : public state_machine {
   void write_expiry(const cluster::group_entry& entry);
   [[nodiscard]] std::optional<cluster::groups_idle>
   mark_after(const cluster::group_entry& entry) const;
-  void log_expiry(const cluster::groups_expired& entry) const;
+  void log_expiry(std::span<const std::string> groups) const;
+
+  // The events of groups: group_events.cpp.
+  /// Only an expiry may have several groups.
+  [[nodiscard]] cluster::group_entry removal_of(std::vector<std::string> groups,
+                                                wire::group_event_kind cause,
+                                                const caller* who = nullptr) const;
+  [[nodiscard]] cluster::group_entry removal_of(topic_id topic) const;
+  void resume_from_events(const std::string& group);
+  [[nodiscard]] wire::group_event shown_event(const cluster::stored_event& event) const;
+  [[nodiscard]] std::vector<wire::group_partition_info>
+  former_offsets(const cluster::stored_event& event) const;
+  void list_events(wire::group_description& to, const visible_names& visible,
+                   bool with_former) const;
+  [[nodiscard]] bool is_open(const cluster::stored_event& event, std::uint64_t now_ms) const;
+  void add_events(lag_slice& to) const;
+  void announce_event(const cluster::event_noted& entry);
 
   // The gaps of groups: group_gaps.cpp.
   void write_checks(std::vector<cluster::group_gap_check> checks);
   void add_gaps(lag_slice::group& to, const cluster::group_table::group_state& group) const;
+  void add_unstarted(lag_slice::group& to, const cluster::group_table::group_state& group) const;
   void list_gaps(wire::group_description& to, const cluster::gap_book& book,
                  const visible_names& visible) const;
   [[nodiscard]] result<cluster::group_entry> as_reset(result<cluster::group_entry> planned,
@@ -220,7 +241,7 @@ class group_log final : public state_machine {
   void set_offsets(const reply_address& to, const result<wire::set_group_offsets_request>& asked,
                    const caller* who);
   void make_group(const std::string& group, journal_writer::continuation then);
-  void remove(const reply_address& to, const std::string& group);
+  void remove(const reply_address& to, const std::string& group, const caller* who);
   void send_away(const reply_address& to, byte_view payload, std::uint64_t now_ns);
   void describe(const control_request& request, const std::string& group, std::uint64_t now_ns);
   [[nodiscard]] wire::group_description described(const cluster::group_table::group_state& group,

@@ -45,7 +45,7 @@ void group_log::expire_groups() {
   for (const auto& name : names)
     led_.erase(name);
   if (!names.empty())
-    write_expiry(cluster::groups_expired{std::move(names)});
+    write_expiry(removal_of(std::move(names), wire::group_event_kind::expired));
   for (const auto& each : expiry_.plan_marks(policy_, now_ns_))
     write_expiry(each);
 }
@@ -63,8 +63,8 @@ std::optional<cluster::groups_idle> group_log::mark_after(const cluster::group_e
 }
 
 // The entry passes over groups that were used after it was planned.
-void group_log::log_expiry(const cluster::groups_expired& entry) const {
-  for (const auto& name : entry.groups)
+void group_log::log_expiry(std::span<const std::string> groups) const {
+  for (const auto& name : groups)
     if (table_.find(name) == nullptr)
       runtime::log(runtime::log_level::info, "group_expired",
                    {{"group", name}, {"retention_s", policy_.retention_s}});

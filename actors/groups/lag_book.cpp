@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -49,10 +50,28 @@ double lag_seconds(const client::group_lag& lag) {
 
 } // namespace
 
-void lag_book::keep(groups seen) {
+void lag_book::keep(groups seen, std::vector<wire::warning> warnings) {
   auto fresh = std::make_shared<const groups>(std::move(seen));
   const std::lock_guard lock{mutex_};
   last_ = std::move(fresh);
+  warnings_ = std::move(warnings);
+}
+
+std::vector<wire::warning> lag_book::warnings() const {
+  const std::lock_guard lock{mutex_};
+  return warnings_;
+}
+
+std::vector<bool> left_partitions(const wire::group_description& group) {
+  std::vector<bool> left(group.partitions.size());
+  if (group.members.empty() || group.state.ends_with("Rebalance"))
+    return left;
+  std::set<std::string_view> subscribed;
+  for (const auto& member : group.members)
+    subscribed.insert(member.topics.begin(), member.topics.end());
+  for (std::size_t i = 0; i < left.size(); ++i)
+    left[i] = group.partitions[i].target.empty() && !subscribed.contains(group.partitions[i].topic);
+  return left;
 }
 
 std::shared_ptr<const lag_book::groups> lag_book::last() const {

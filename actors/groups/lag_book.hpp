@@ -2,6 +2,7 @@
 // whoever asks, and written for Prometheus and for people. Any thread.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -10,6 +11,7 @@
 
 #include "actors/groups/gap_reports.hpp"
 #include "client/consumer/group_view.hpp"
+#include "cluster/groups/group_habits.hpp"
 #include "wire/symptoms.hpp"
 
 namespace lance::actors {
@@ -17,26 +19,36 @@ namespace lance::actors {
 struct watched_group {
   client::group_view view{}; ///< may lack members and partitions: see lag_tally
   std::size_t members = 0;
-  client::group_lag total{}; ///< of all partitions, also the omitted ones
+  /// The sum includes the omitted partitions, but not those of topics that the members have left.
+  client::group_lag total{};
   std::size_t omitted_partitions = 0;
   wire::group_symptoms symptoms{};
   std::uint64_t measured_ms = 0; ///< The ages in `symptoms` end at this time of the steady clock.
   gap_summary gaps{};
-  std::optional<std::uint64_t> retention_left_s{}; ///< Retention overtakes the group then.
+  std::optional<std::uint64_t> retention_left_s{};     ///< Retention overtakes the group then.
+  cluster::group_habits habits{};                      ///< lag_progress brings them up to date.
+  std::map<std::string, std::uint32_t> first_widths{}; ///< See lag_slice::group.
 };
 
 class lag_book {
  public:
   using groups = std::vector<watched_group>;
 
-  void keep(groups seen);
+  /// `warnings` are about topics, and about groups that no longer exist.
+  void keep(groups seen, std::vector<wire::warning> warnings = {});
+  [[nodiscard]] std::vector<wire::warning> warnings() const;
   /// Never null.
   [[nodiscard]] std::shared_ptr<const groups> last() const;
 
  private:
   mutable std::mutex mutex_;
   std::shared_ptr<const groups> last_ = std::make_shared<const groups>();
+  std::vector<wire::warning> warnings_;
 };
+
+/// A group keeps the offsets of topics to which its members no longer subscribe. Returns for each
+/// of its partitions whether it is such a one.
+[[nodiscard]] std::vector<bool> left_partitions(const wire::group_description& group);
 
 /// Prometheus text with a series for each group and partition: as many as there are, so it has a
 /// path of its own. Partitions whose log could not be asked are missing.

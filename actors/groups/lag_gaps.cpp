@@ -29,7 +29,8 @@ class leader_answers {
     check.unwatched = (told.offset.value & wire::deletion_unwatched) != 0;
     check.lost = (told.offset.value & wire::deletion_lost) != 0;
     check.set_back = told.first_record.value < known_end;
-    if (check.set_back)
+    check.beyond = !check.set_back && told.first_record.value < check.sample.position;
+    if (check.set_back || check.beyond)
       check.end = told.first_record.value;
     return true;
   }
@@ -90,13 +91,28 @@ class leader_answers {
   std::set<log_id> silent_;
 };
 
+// librdkafka commits nothing below an offset that it has fetched from the coordinator. So while a
+// group is beyond the end, the record at which a member has last begun stands for its commit.
+void follow_jump(cluster::gap_question& asked, cluster::gap_check& check,
+                 const cluster::group_readers& readers, std::span<const wire::sent_range> sent) {
+  auto begun = check.sample.lowest;
+  for (const auto& each : sent)
+    if (each.first < each.end && std::ranges::count(readers.tags, each.reader) > 0)
+      begun = std::max(begun, each.first);
+  if (begun == check.sample.lowest || begun > check.end)
+    return;
+  asked.sample.position = check.sample.position = begun;
+  check.beyond = false;
+}
+
 } // namespace
 
 lag_gaps::lag_gaps(lag_slice& slice) {
   for (auto& each : slice.groups)
-    if (!each.questions.empty())
+    if (!each.questions.empty() || !each.unstarted.empty())
       groups_.push_back({each.description.name, std::exchange(each.questions, {}),
-                         std::exchange(each.readers, {})});
+                         std::exchange(each.readers, {}), std::exchange(each.unstarted, {}),
+                         each.has_level_6});
 }
 
 void lag_gaps::note(const wire::group_partition_info& partition, const client::group_lag& lag) {
@@ -104,24 +120,35 @@ void lag_gaps::note(const wire::group_partition_info& partition, const client::g
     next_records_[{partition.log, partition.committed_record->value}] = lag.next_record->value;
 }
 
-std::vector<cluster::group_gap_check> lag_gaps::ask(client::admin& server,
-                                                    client::lag_look& lags) const {
-  std::vector<cluster::group_gap_check> checks;
+lag_gaps::findings lag_gaps::ask(client::admin& server, client::lag_look& lags) const {
+  findings found;
   std::set<log_id> asked_logs;
-  for (const auto& group : groups_)
+  for (const auto& group : groups_) {
     for (const auto& [log, question] : group.questions)
       asked_logs.insert(log);
+    for (const auto& [log, start] : group.unstarted)
+      asked_logs.insert(log);
+  }
   if (asked_logs.empty())
-    return checks;
+    return found;
   const std::vector logs(asked_logs.begin(), asked_logs.end());
   const auto extents = server.extents(logs, false);
   if (!extents)
-    return checks;
+    return found;
+  const auto extent_of = [&](log_id log) -> const auto& {
+    return extents->at(
+        static_cast<std::size_t>(std::ranges::lower_bound(logs, log) - logs.begin()));
+  };
   leader_answers leaders{server};
-  for (const auto& [name, questions, readers] : groups_)
-    for (const auto& [log, asked] : questions) {
-      const auto& extent =
-          extents->at(static_cast<std::size_t>(std::ranges::lower_bound(logs, log) - logs.begin()));
+  for (const auto& [name, questions, readers, unstarted, has_level_6] : groups_) {
+    cluster::starts_noted starts{name, 0, {}};
+    for (const auto& [log, start] : unstarted)
+      if (const auto& extent = extent_of(log))
+        starts.starts.push_back({start.at, extent->last.first_record.value, start.revision});
+    if (!starts.starts.empty())
+      found.starts.push_back(std::move(starts));
+    for (auto [log, asked] : questions) {
+      const auto& extent = extent_of(log);
       if (!extent)
         continue;
       const auto next = next_records_.find({log, asked.sample.position});
@@ -131,6 +158,12 @@ std::vector<cluster::group_gap_check> lag_gaps::ask(client::admin& server,
                                .next = next == next_records_.end() ? 0 : next->second};
       if (cluster::needs_deletions(asked, check) && !leaders.complete(check, log, asked.known_end))
         continue;
+      if (check.beyond)
+        found.beyond.try_emplace(name, offset_beyond_end{log, asked.sample.position, check.end});
+      check.beyond = check.beyond && has_level_6;
+      if (check.beyond && asked.is_new && asked.sample.may_jump)
+        if (const auto* sent = leaders.sent(log))
+          follow_jump(asked, check, readers, *sent);
       if (!cluster::is_worth_an_entry(asked, check))
         continue;
       if (cluster::needs_sent(asked, check)) {
@@ -140,9 +173,10 @@ std::vector<cluster::group_gap_check> lag_gaps::ask(client::admin& server,
         cluster::trace(check, asked, readers, *sent);
         leaders.skip_markers(check, log, lags);
       }
-      checks.push_back({name, std::move(check)});
+      found.checks.push_back({name, std::move(check)});
     }
-  return checks;
+  }
+  return found;
 }
 
 } // namespace lance::actors

@@ -15,16 +15,26 @@ namespace lance::actors {
 
 class lag_gaps {
  public:
+  struct offset_beyond_end {
+    log_id log{};
+    std::uint64_t position = 0;
+    std::uint64_t end = 0;
+  };
+  struct findings {
+    std::vector<cluster::group_gap_check> checks{}; ///< Each check is worth an entry.
+    std::vector<cluster::starts_noted> starts{};
+    std::map<std::string, offset_beyond_end> beyond{}; ///< The map has one offset of each group.
+  };
+
   /// Takes the questions out of the slice.
   explicit lag_gaps(lag_slice& slice);
 
   /// The lag shows where the first record behind a committed position is.
   void note(const wire::group_partition_info& partition, const client::group_lag& lag);
-  /// Returns the checks that are worth an entry, without those whose leader does not answer. The
-  /// call blocks. It must follow all calls of note(), because only a log that still has a position
-  /// afterwards has told the truth about the next record.
-  [[nodiscard]] std::vector<cluster::group_gap_check> ask(client::admin& server,
-                                                          client::lag_look& lags) const;
+  /// Leaves out the partitions whose leader does not answer. The call blocks. It must follow all
+  /// calls of note(), because only a log that still has a position afterwards has told the truth
+  /// about the next record.
+  [[nodiscard]] findings ask(client::admin& server, client::lag_look& lags) const;
 
  private:
   using place = std::pair<log_id, std::uint64_t>;
@@ -33,6 +43,8 @@ class lag_gaps {
     std::string name;
     lag_slice::gap_questions questions;
     cluster::group_readers readers;
+    std::vector<std::pair<log_id, cluster::gap_start>> unstarted;
+    bool has_level_6 = false;
   };
 
   std::vector<asking_group> groups_;

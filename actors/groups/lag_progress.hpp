@@ -6,42 +6,58 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "actors/groups/lag_book.hpp"
 #include "actors/groups/lag_spread.hpp"
 #include "actors/groups/member_turnover.hpp"
+#include "actors/groups/usual_wait.hpp"
 
 namespace lance::actors {
 
 class lag_progress {
  public:
-  /// Kafka Streams commits every 30 s, which is the longest default of a client library.
-  static constexpr std::uint64_t patience_ms = 34'000;
-  /// A symptom that needs no patience must still last for three more looks.
+  /// Every symptom must last for three more looks.
   static constexpr std::uint64_t confirmation_ms = 14'000;
   static constexpr std::size_t stuck_max = 10;
 
-  /// Fills in the symptoms of all groups, and forgets the groups that are missing.
-  void look(lag_book::groups& groups, std::uint64_t now_ms);
+  /// Fills in the symptoms of all groups, and forgets the groups that are missing. Returns an entry
+  /// for each group whose stored habits are out of date.
+  std::vector<cluster::habits_noted> look(lag_book::groups& groups, std::uint64_t now_ms);
 
  private:
+  /// Each commit has left old records unread. The figures are those at the commits.
+  struct backlog {
+    std::uint64_t since_ms = 0;
+    std::uint64_t least_age_ms = UINT64_MAX;
+    std::uint64_t least_bytes = UINT64_MAX;
+    std::uint64_t most_bytes = 0;
+    bool grows = false; ///< A consumer with a fixed delay has a backlog that does not grow.
+
+    void observe(std::uint64_t age_ms, std::uint64_t bytes) noexcept;
+  };
   struct partition_state {
     std::optional<byte_offset> committed{};
     std::optional<record_number> record{};
     std::uint64_t moved_ms = 0; ///< The first look saw records wait at this offset then.
-    /// Since then, each commit has left old records behind.
-    std::optional<std::uint64_t> behind_since_ms{};
-    byte_offset last_end{};    ///< The log ended here at the previous look.
-    byte_offset earlier_end{}; ///< The log ended here at the look before that.
+    std::optional<std::uint64_t> arrived_ms{}; ///< More records have arrived since this time.
+    std::optional<backlog> behind{};
+    std::uint64_t last_age_ms = 0; ///< The next record was so old at the previous look.
+    byte_offset last_end{};        ///< The log ended here at the previous look.
+    byte_offset earlier_end{};     ///< The log ended here at the look before that.
     /// The group is known to want the records. Without a commit, it may have begun behind them.
     bool wanted = false;
+    bool in_read_topic = false; ///< The group has a commit in a partition of the topic.
   };
   struct group_state {
     std::uint64_t first_seen_ms = 0;
-    std::uint64_t longest_gap_ms = 0; ///< Records have recently waited so long for a commit.
-    std::uint64_t commit_gap_ms = 0;  ///< So much of that time counts as the group's habit.
+    std::uint64_t offset_sum = 0;   ///< The sum changes with each commit that moves an offset.
+    std::uint64_t committed_ms = 0; ///< The sum has last changed then.
+    cluster::group_pace pace = cluster::group_pace::unknown;
+    std::map<std::string, usual_wait, std::less<>> waits{}; ///< The key is the name of a topic.
     std::map<log_id, partition_state> partitions{};
     double usual_lag_bytes = 0; ///< The moving average shows whether the lag grows.
     std::uint64_t problem_since_ms = 0;
@@ -50,8 +66,13 @@ class lag_progress {
     lag_spread spread{};
   };
 
-  void track(group_state& state, const client::group_view& view) const;
-  void find_stuck(const group_state& state, watched_group& group) const;
+  [[nodiscard]] group_state first_state(const watched_group& group) const;
+  void track(group_state& state, const watched_group& group) const;
+  void note_commit(partition_state& state, const wire::group_partition_info& at,
+                   const client::group_lag& lag) const;
+  void note_pace(group_state& state, const watched_group& group) const;
+  /// Returns whether the group is harmed.
+  bool find_stuck(const group_state& state, watched_group& group) const;
   void judge(group_state& state, watched_group& group) const;
 
   std::uint64_t now_ms_ = 0;

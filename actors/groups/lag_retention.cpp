@@ -135,7 +135,8 @@ wire::warning forecast_warning(const watched_group& group, const retention_use& 
                     ". To gain time, let retention wait for the group; the topic then needs more "
                     "disk space.",
           .commands = keep_commands(use.at->topic, *use.policy, name),
-          .topics = {use.at->topic}};
+          .topics = {use.at->topic},
+          .advice = group.habits.pace == cluster::group_pace::brief};
 }
 
 void add_gap_warning(watched_group& group) {
@@ -148,8 +149,12 @@ void add_gap_warning(watched_group& group) {
     return;
   const auto& newest = gaps.newest;
   const auto& name = group.view.group.name;
-  wire::warning made{
-      .kind = "group_missed_records", .subject = name, .age_ms = age_ms, .topics = gaps.topics};
+  wire::warning made{.kind = "group_missed_records",
+                     .subject = name,
+                     .age_ms = age_ms,
+                     .topics = gaps.topics,
+                     .advice = group.habits.pace == cluster::group_pace::brief &&
+                               newest.cause != wire::gap_cause::latest};
   made.cause =
       std::string{"It has missed "} + (gaps.unread_records < gaps.records ? "up to " : "") +
       client::show_count(gaps.records, "record") + ". " +
@@ -172,6 +177,34 @@ void add_gap_warning(watched_group& group) {
 }
 
 } // namespace
+
+void lag_retention::add_beyond_end(lag_book::groups& groups,
+                                   const std::map<std::string, lag_gaps::offset_beyond_end>& found,
+                                   std::uint64_t now_ms) {
+  std::erase_if(beyond_since_ms_, [&](const auto& each) { return !found.contains(each.first); });
+  for (auto& group : groups) {
+    const auto& name = group.view.group.name;
+    const auto offset = found.find(name);
+    if (offset == found.end())
+      continue;
+    const auto& [log, position, end] = offset->second;
+    const auto& partitions = group.view.group.partitions;
+    const auto at = std::ranges::find(partitions, log, &wire::group_partition_info::log);
+    if (at == partitions.end())
+      continue;
+    group.symptoms.warnings.push_back(
+        {.kind = "group_beyond_end",
+         .subject = name,
+         .cause = "It has committed offset " + std::to_string(position) + " in " + at->topic + "/" +
+                  std::to_string(at->partition) + ", which ends at " + std::to_string(end) +
+                  ". A consumer that starts there applies auto.offset.reset, and with latest it "
+                  "skips all records that are written until then. A possible cause is an offset "
+                  "from another cluster or topic.",
+         .remedy = "Stop the consumers, and reset the group to the first record that it needs.",
+         .age_ms = now_ms - beyond_since_ms_.try_emplace(name, now_ms).first->second,
+         .topics = {at->topic}});
+  }
+}
 
 void lag_retention::look(lag_book::groups& groups, client::admin& server, std::uint64_t now_ms) {
   std::ranges::for_each(groups, add_gap_warning);
@@ -203,7 +236,7 @@ void lag_retention::look(lag_book::groups& groups, client::admin& server, std::u
       continue;
     group.retention_left_s = known.forecast.look(use.used(), now_ms,
                                                  group.members == 0 ? lag_progress::confirmation_ms
-                                                                    : lag_progress::patience_ms);
+                                                                    : usual_wait::default_limit_ms);
     if (!group.retention_left_s) {
       known.warned_since_ms = 0;
       continue;

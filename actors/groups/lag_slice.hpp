@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <map>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,20 @@ struct lag_slice {
     gap_questions questions{};
     gap_summary gaps{};
     cluster::group_readers readers{};
+    /// Members read these partitions, in which the group has neither a start nor an offset.
+    std::vector<std::pair<log_id, cluster::gap_start>> unstarted{};
+    /// The topics had so many partitions when the group began to read them.
+    std::map<std::string, std::uint32_t> first_widths{};
+    cluster::group_habits habits{};
+    bool has_level_6 = false;
+  };
+  /// The event is still to be counted, or health names it. Its group may be gone.
+  struct event {
+    cluster::stored_event stored; ///< Only a deleted topic that is not counted has its offsets.
+    wire::group_event shown;
+    /// The records after these offsets are to be counted.
+    std::vector<wire::group_partition_info> partitions;
+    bool is_open = false;
   };
 
   /// A slice ends with the group that takes it beyond this size.
@@ -35,6 +50,7 @@ struct lag_slice {
   [[nodiscard]] bool full() const noexcept { return bytes >= bytes_max; }
 
   std::vector<group> groups{};
+  std::vector<event> events{};
   std::map<topic_id, known_topic> topics{}; ///< those that the groups name
   std::size_t bytes = 0;
   bool last = false;          ///< the look ends with it

@@ -19,23 +19,36 @@ void keep_first(std::vector<Item>& items, std::size_t count) {
   items.shrink_to_fit();
 }
 
+client::group_lag subscribed_lag(const client::group_view& view) {
+  const auto left = left_partitions(view.group);
+  if (std::ranges::count(left, true) == 0)
+    return client::total_lag(view);
+  client::group_view subscribed;
+  for (std::size_t i = 0; i < left.size(); ++i)
+    if (!left[i])
+      subscribed.lags.push_back(view.lags[i]);
+  return client::total_lag(subscribed);
+}
+
 } // namespace
 
 void lag_tally::add(lag_slice slice) {
   auto described = std::move(slice.groups);
-  for (auto& [description, topics, questions, gaps, readers] : described) {
+  for (auto& each : described) {
     auto& one = groups_.emplace_back();
     auto& group = one.view.group;
-    group = std::move(description);
-    one.gaps = std::move(gaps);
+    group = std::move(each.description);
+    one.gaps = std::move(each.gaps);
+    one.habits = std::move(each.habits);
+    one.first_widths = std::move(each.first_widths);
     const auto listed = group.partitions.size();
     const auto listed_bytes = memory_of(group);
-    add_unread(one.view, topics, slice);
+    add_unread(one.view, each.topics, slice);
     one.view.lags.reserve(group.partitions.size());
     for (const auto& partition : group.partitions)
       one.view.lags.push_back(lag_of_(partition));
     client::use_exact_offsets(one.view);
-    one.total = client::total_lag(one.view);
+    one.total = subscribed_lag(one.view);
     one.members = group.members.size();
 
     auto kept = group.partitions.size();

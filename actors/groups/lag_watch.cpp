@@ -43,10 +43,10 @@ std::vector<wire::group_partition_info> partitions_in(const lag_slice& slice) {
 
 lag_watch::lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics,
                      std::uint64_t share_bytes, const wire::retention& default_retention,
-                     std::function<void()> after_look)
+                     shortened_retentions& retentions, std::function<void()> after_look)
     : own_node_(std::move(own_node)), book_(book), metrics_(metrics),
       detail_bytes_(std::min(share_bytes / 4, detail_bytes_max)),
-      after_look_(std::move(after_look)), retention_(default_retention),
+      after_look_(std::move(after_look)), retention_(default_retention), events_(retentions),
       thread_([this] { run(); }) {}
 
 lag_watch::~lag_watch() {
@@ -88,6 +88,11 @@ bool lag_watch::await_slice() {
   return !stopped_.load();
 }
 
+void lag_watch::add_entries(auto entries) {
+  const std::lock_guard lock{checks_mutex_};
+  std::ranges::move(entries, std::back_inserter(entries_));
+}
+
 // Takes the slices of one look, of which the first is there. Returns the time that it worked.
 std::uint64_t lag_watch::look_at_all() {
   client::lag_look logs{to_own_node(ending(own_node_, stopping_, stopped_), patience)};
@@ -102,20 +107,25 @@ std::uint64_t lag_watch::look_at_all() {
                     return lag ? std::optional{*lag} : std::nullopt;
                   }};
   std::uint64_t busy_ns = 0;
+  std::vector<lag_slice::event> events;
+  std::map<std::string, lag_gaps::offset_beyond_end> beyond;
   for (bool last = false; !last;) {
     const auto began = deadline::now_ns();
     last = slice_.last;
     // Asked one by one, each partition without a leader would delay the look by seconds.
     logs.prepare(partitions_in(slice_), slice_.confirms_ends);
     gaps.emplace(slice_);
+    std::ranges::move(slice_.events, std::back_inserter(events));
     tally.add(std::exchange(slice_, {}));
     {
       auto found = gaps->ask(server, logs);
-      for (const auto& each : found)
+      for (const auto& each : found.checks)
         found_deletion_ =
             found_deletion_ || each.check.traced || each.check.start > each.check.sample.position;
+      beyond.merge(found.beyond);
+      add_entries(std::move(found.starts));
       const std::lock_guard lock{checks_mutex_};
-      std::ranges::move(found, std::back_inserter(checks_));
+      std::ranges::move(found.checks, std::back_inserter(checks_));
     }
     busy_ns += deadline::now_ns() - began;
     rested_.store(!last, std::memory_order_release);
@@ -123,10 +133,13 @@ std::uint64_t lag_watch::look_at_all() {
       return busy_ns;
   }
   auto seen = tally.take();
-  progress_.look(seen, deadline::now_ns() / ms_in_ns);
+  add_entries(progress_.look(seen, deadline::now_ns() / ms_in_ns));
   retention_.look(seen, server, deadline::now_ns() / ms_in_ns);
+  retention_.add_beyond_end(seen, beyond, deadline::now_ns() / ms_in_ns);
+  auto found = events_.look(std::move(events), seen, server, logs);
+  add_entries(std::move(found.entries));
   show(seen);
-  book_.keep(std::move(seen));
+  book_.keep(std::move(seen), std::move(found.warnings));
   return busy_ns;
 }
 

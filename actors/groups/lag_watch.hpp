@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/groups/lag_book.hpp"
+#include "actors/groups/lag_events.hpp"
 #include "actors/groups/lag_progress.hpp"
 #include "actors/groups/lag_retention.hpp"
 #include "actors/groups/lag_slice.hpp"
@@ -22,12 +23,12 @@ namespace lance::actors {
 
 class lag_watch {
  public:
-  /// `book` and `metrics` outlive it; nobody else feeds this set. `share_bytes` is the node's
-  /// memory for consumer groups, from which the size of the book follows. The thread calls
-  /// `after_look` each time before it rests. Topics without limits have `default_retention`.
+  /// `book`, `metrics` and `retentions` outlive it; nobody else feeds this set. `share_bytes` is
+  /// the node's memory for consumer groups, from which the size of the book follows. The thread
+  /// calls `after_look` each time before it rests. Topics without limits have `default_retention`.
   lag_watch(client::dialer own_node, lag_book& book, runtime::metric_set& metrics,
             std::uint64_t share_bytes, const wire::retention& default_retention,
-            std::function<void()> after_look = {});
+            shortened_retentions& retentions, std::function<void()> after_look = {});
   /// Stops in the middle of a request, if need be.
   ~lag_watch();
   lag_watch(const lag_watch&) = delete;
@@ -44,11 +45,17 @@ class lag_watch {
     const std::lock_guard lock{checks_mutex_};
     return std::exchange(checks_, {});
   }
+  /// Does the same for starts, habits and events, which need format level 6.
+  [[nodiscard]] std::vector<cluster::group_entry> take_entries() {
+    const std::lock_guard lock{checks_mutex_};
+    return std::exchange(entries_, {});
+  }
 
  private:
   void run();
   [[nodiscard]] bool await_slice();
   [[nodiscard]] std::uint64_t look_at_all();
+  void add_entries(auto entries);
   void show(const lag_book::groups& seen);
 
   client::dialer own_node_;
@@ -59,9 +66,11 @@ class lag_watch {
   lag_progress progress_;
   lag_slice slice_; ///< the thread's while not rested
   lag_retention retention_;
+  lag_events events_;
   bool found_deletion_ = false; ///< The current look found a group behind the start of a log.
   std::mutex checks_mutex_;
   std::vector<cluster::group_gap_check> checks_;
+  std::vector<cluster::group_entry> entries_;
   std::atomic<bool> rested_{true};
   std::atomic<bool> stopped_{false};
   client::wakeup news_;     ///< to the thread when it has no request under way

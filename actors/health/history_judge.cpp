@@ -14,8 +14,6 @@ namespace lance::actors {
 
 namespace {
 
-/// Producers get this time to return after a stop of the whole cluster.
-constexpr std::uint64_t writers_awaited_ms = 120'000;
 constexpr std::uint64_t probe_interval_ms = 30'000;
 constexpr std::chrono::milliseconds probe_patience{500};
 
@@ -28,7 +26,7 @@ std::uint64_t judge_clock_ms() noexcept {
 history_judge::history_judge(const history::store& kept, const history::cluster_watch& tables,
                              const client_table& clients, std::string advertised)
     : kept_(kept), tables_(tables), clients_(clients), advertised_(std::move(advertised)),
-      started_ms_(kept.now_ms()), topics_due_ms_(judge_clock_ms() + writers_awaited_ms) {}
+      started_ms_(kept.now_ms()) {}
 
 void history_judge::add_warnings(std::vector<wire::warning>& to) {
   auto nodes = tables_.peers(true);
@@ -36,29 +34,6 @@ void history_judge::add_warnings(std::vector<wire::warning>& to) {
   nodes.push_back(kept_.self());
   kept_.read([&](const auto& all) { find_unsteady_nodes(all, nodes, kept_.now_ms(), to); });
   add_unreached(to);
-  add_idle_topics(to);
-}
-
-// The search visits every point of the day, so its result is used until the next sample.
-void history_judge::add_idle_topics(std::vector<wire::warning>& to) {
-  const std::scoped_lock lock{guard_};
-  if (const auto now_ms = judge_clock_ms(); now_ms >= topics_due_ms_) {
-    topics_due_ms_ = now_ms + history::sample_step_ms;
-    auto running = tables_.peers(true);
-    running.push_back(kept_.self());
-    const auto ended =
-        kept_.read([&](const auto& all) { return find_ended_writing(all, running); });
-    history::span keys;
-    for (const auto& each : ended)
-      keys.points.push_back({each.topic_key});
-    idle_topics_.clear();
-    tables_.each_topic(keys, [&](const std::string& name, const history::point& key) {
-      idle_topics_.push_back(writers_gone(
-          name, *std::ranges::lower_bound(ended, key.key, {}, &ended_writing::topic_key),
-          kept_.now_ms()));
-    });
-  }
-  to.insert(to.end(), idle_topics_.begin(), idle_topics_.end());
 }
 
 // The warning needs two signs: clients may just not need the node's partitions, and an address

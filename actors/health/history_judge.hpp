@@ -21,7 +21,6 @@ class history_judge {
   void add_warnings(std::vector<wire::warning>& to);
 
  private:
-  void add_idle_topics(std::vector<wire::warning>& to);
   void add_unreached(std::vector<wire::warning>& to);
   [[nodiscard]] std::string probe(const std::string& address);
 
@@ -31,8 +30,6 @@ class history_judge {
   const std::string advertised_;
   const std::uint64_t started_ms_;
   std::mutex guard_; ///< The mutex guards the members below. Their times are steady.
-  std::vector<wire::warning> idle_topics_;
-  std::uint64_t topics_due_ms_ = 0;
   std::string probe_failure_;
   std::uint64_t probe_due_ms_ = 0;
 };

@@ -15,18 +15,6 @@ namespace lance::actors {
 void find_unsteady_nodes(const history::contents& all, std::span<const node_id> nodes,
                          std::uint64_t now_ms, std::vector<wire::warning>& to);
 
-struct ended_writing {
-  std::uint64_t topic_key = 0;
-  std::uint64_t began_ms = 0;
-  std::uint64_t ended_ms = 0;
-};
-/// Returns the topics that get no records after an hour of steady writing, ordered by key. Any of
-/// the `running` nodes may lead a partition, so only a time that all have measured counts as idle.
-[[nodiscard]] std::vector<ended_writing> find_ended_writing(const history::contents& all,
-                                                            std::span<const node_id> running);
-[[nodiscard]] wire::warning writers_gone(const std::string& topic, const ended_writing& writing,
-                                         std::uint64_t now_ms);
-
 struct kafka_presence {
   std::uint64_t since_ms = 0;
   bool remote = false; ///< Some of the clients run on other machines.

@@ -11,6 +11,10 @@ namespace lance::actors {
 
 namespace {
 
+/// The forecast warns so long before the disk is full, when it has said so for a minute.
+constexpr std::uint64_t disk_warning_secs = 900;
+constexpr std::uint64_t disk_warning_after_ms = 60'000;
+
 /// Health waits 1.5 s for a report.
 constexpr std::chrono::milliseconds remote_names_patience{500};
 constexpr std::chrono::seconds remote_partitions_patience{3};
@@ -74,8 +78,17 @@ std::optional<std::uint64_t> remote_reporter::room_bytes() const {
 
 void remote_reporter::sample() {
   const std::lock_guard lock{disk_mutex_};
-  if (const auto room = room_bytes())
-    disk_.sample(remote_clock_ms(), *room);
+  const auto room = room_bytes();
+  if (!room)
+    return;
+  const auto now_ms = remote_clock_ms();
+  disk_.sample(now_ms, *room);
+  // The growth must go on: a file that was copied once fills nothing.
+  full_in_secs_ = disk_.secs_left(now_ms, *room, 30'000).value_or(UINT64_MAX);
+  if (full_in_secs_ > disk_warning_secs || metrics_.value(runtime::gauge::disk_watermark) > 0)
+    fills_since_ms_.reset();
+  else if (!fills_since_ms_)
+    fills_since_ms_ = now_ms;
 }
 
 // The id of a log never returns, so a name that is known stays right.
@@ -135,7 +148,8 @@ std::optional<wire::remote_report> remote_reporter::symptoms(const report_call& 
   return made;
 }
 
-void remote_reporter::add_warnings(const report_call& call, std::vector<wire::warning>& to) {
+void remote_reporter::add_warnings(const report_call& call, node_id self,
+                                   std::vector<wire::warning>& to) {
   std::map<std::pair<std::string, bool>, std::map<std::uint32_t, record_number>> topics;
   for (const auto& each : board_.blocking_fronts()) {
     wire::remote_segment named{.log = each.log};
@@ -145,6 +159,15 @@ void remote_reporter::add_warnings(const report_call& call, std::vector<wire::wa
   }
   for (const auto& [key, ends] : topics)
     to.push_back(warning_of_front(key.first, key.second, ends));
+  const std::lock_guard lock{disk_mutex_};
+  if (const auto age_ms = fills_since_ms_ ? remote_clock_ms() - *fills_since_ms_ : 0;
+      age_ms >= disk_warning_after_ms)
+    to.push_back({.kind = "disk_fills",
+                  .cause = "At the present growth, the node rejects producers in " +
+                           client::show_seconds(full_in_secs_) + ".",
+                  .remedy = "Find out whether topics or other files fill the disk, or enlarge it.",
+                  .age_ms = age_ms,
+                  .nodes = {self}});
 }
 
 result<std::string> remote_reporter::report_partitions(std::string_view topic) const {

@@ -35,8 +35,9 @@ class remote_reporter {
   /// Returns the part of the report `symptoms`, or nothing if the cluster does not use a bucket.
   /// The call may block briefly for the name of a topic.
   [[nodiscard]] std::optional<wire::remote_report> symptoms(const report_call& call);
-  /// Adds a warning for each topic that has a blocking_front on this node.
-  void add_warnings(const report_call& call, std::vector<wire::warning>& to);
+  /// Adds a warning for each topic that has a blocking_front on this node, and one if the disk will
+  /// be full soon.
+  void add_warnings(const report_call& call, node_id self, std::vector<wire::warning>& to);
   /// With a topic as the query, the call blocks while the node lists its partitions.
   [[nodiscard]] result<std::string> report(const report_call& call);
 
@@ -53,6 +54,8 @@ class remote_reporter {
   const replica_source ask_replicas_;
   std::mutex disk_mutex_;
   disk_forecast disk_;
+  std::optional<std::uint64_t> fills_since_ms_;
+  std::uint64_t full_in_secs_ = 0;
   std::mutex names_mutex_; ///< The mutex guards the members below.
   std::map<log_id, wire::concerned_partition> names_;
   std::future<std::vector<partition_facts>> replicas_;

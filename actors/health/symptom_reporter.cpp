@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include "actors/auth/certificate_watch.hpp"
 #include "actors/clients/client_table.hpp"
 #include "actors/net/own_node.hpp"
 #include "actors/shard/retention_holds.hpp"
+#include "actors/transactions/transaction_watch.hpp"
 #include "runtime/memory_shares.hpp"
 #include "wire/remote_settings.hpp"
 
@@ -56,7 +58,7 @@ void hide_topics(wire::group_symptoms& symptoms, const client::group_view& view,
 // Returns an upper bound. Escapes can double a name, and make a client id six times as long.
 std::size_t json_bytes_of(const wire::group_symptoms& group) noexcept {
   auto bytes = 240 + 2 * group.name.size() + 6 * group.last_departure.size();
-  bytes += is_problem(group.status) ? 350 : 0;
+  bytes += is_problem(group.status) ? 450 : 0;
   if (const auto& at = group.slowest) // The key that is added later has at most 500 bytes.
     bytes += 750 + at->topic.size() + 6 * at->client_id.size();
   for (const auto& topic : group.topics)
@@ -77,7 +79,8 @@ void add_group_symptoms(wire::node_symptoms& to, const lag_book::groups& groups,
         visible.has_group(each.symptoms.name))
       chosen.push_back(&each);
   std::ranges::stable_sort(chosen, {}, [](const auto* each) {
-    return std::pair{each->symptoms.status, each->symptoms.lag_ms};
+    const auto& seen = each->symptoms;
+    return std::tuple{seen.advice || !is_problem(seen.status), seen.status, seen.lag_ms};
   });
   const auto now_ms = symptom_clock_ms();
   std::size_t bytes = 512 * KiB; // The other members of the report need less.
@@ -116,30 +119,16 @@ std::optional<wire::share_user> heaviest_topic(const std::vector<partition_facts
                           .percent = static_cast<std::uint32_t>(weight * 100 / total)};
 }
 
-// The page of one group shows its warnings, however many other groups have the same ones.
-void add_group_warnings(wire::node_symptoms& to, const lag_book::groups& groups,
-                        const std::string& name, const visible_names& visible) {
-  for (const auto& group : groups) {
-    if (group.symptoms.name != name)
-      continue;
-    for (const auto& each : group.symptoms.warnings)
-      if (std::ranges::all_of(each.topics, [&](const auto& topic) { return visible.has(topic); })) {
-        auto& added = to.warnings.emplace_back(each);
-        added.age_ms += symptom_clock_ms() - group.measured_ms;
-        added.groups.push_back(name);
-      }
-  }
-}
-
 } // namespace
 
 symptom_reporter::symptom_reporter(client::dialer own_node, const lag_book& lags,
                                    const runtime::metrics_registry& metrics,
                                    const share_board& shares, const client_table& clients,
                                    remote_reporter& remote, const retention_holds& holds,
-                                   replica_source replicas)
+                                   const transaction_watch& transactions, replica_source replicas)
     : own_node_(std::move(own_node)), lags_(lags), metrics_(metrics), shares_(shares),
-      clients_(clients), remote_(remote), holds_(holds), ask_replicas_(std::move(replicas)) {}
+      clients_(clients), remote_(remote), holds_(holds), transactions_(transactions),
+      ask_replicas_(std::move(replicas)) {}
 
 void symptom_reporter::sample() {
   const std::lock_guard lock{mutex_};
@@ -187,10 +176,13 @@ result<std::string> symptom_reporter::report(const report_call& call) {
                          left < 0, static_cast<std::uint64_t>(std::abs(left))};
   if (!query->all_groups && query->group.empty()) {
     add_shares(found, call);
-    add_warnings(found, call);
+    add_warnings(found, call, {});
     found.remote = remote_.symptoms(call);
-  } else if (!query->group.empty() && call.visible.has_group(query->group)) {
-    add_group_warnings(found, *lags_.last(), query->group, call.visible);
+    found.transactions = transactions_.habits();
+    std::erase_if(found.transactions,
+                  [&](const auto& each) { return !call.visible.has_transaction(each.id); });
+  } else if (!query->group.empty()) {
+    add_warnings(found, call, query->group);
   }
   add_group_symptoms(found, *lags_.last(), *query, call.visible);
   if (!query->all_groups)
@@ -212,26 +204,33 @@ void symptom_reporter::add_key_samples(wire::node_symptoms& to, const report_cal
   }
 }
 
-void symptom_reporter::add_warnings(wire::node_symptoms& to, const report_call& call) const {
-  std::map<std::string, std::size_t> counts;
+// The page of one group shows its warnings, however many other groups have the same ones.
+void symptom_reporter::add_warnings(wire::node_symptoms& to, const report_call& call,
+                                    const std::string& only_group) const {
+  std::map<std::pair<std::string, bool>, std::size_t> counts;
   const auto add = [&](const wire::warning& each) -> wire::warning* {
     const auto& visible = call.visible;
     if (!std::ranges::all_of(each.topics, [&](const auto& name) { return visible.has(name); }) ||
         !std::ranges::all_of(each.groups,
                              [&](const auto& name) { return visible.has_group(name); }))
       return nullptr;
-    if (++counts[each.kind] <= warnings_of_kind_max)
+    // Advice must not take the places of warnings.
+    if (++counts[{each.kind, each.advice}] <= warnings_of_kind_max)
       return &to.warnings.emplace_back(each);
     ++to.omitted_warnings;
     return nullptr;
   };
-  std::vector<wire::warning> own;
-  for (const auto& source : sources_)
-    source(call, own);
-  std::ranges::for_each(own, add);
+  if (only_group.empty()) {
+    auto own = lags_.warnings();
+    for (const auto& source : sources_)
+      source(call, own);
+    std::ranges::for_each(own, add);
+  }
   const auto groups = lags_.last();
   for (const auto& group : *groups) {
     const auto& name = group.symptoms.name;
+    if (!only_group.empty() && name != only_group)
+      continue;
     for (const auto& each : group.symptoms.warnings)
       if (auto* added = call.visible.has_group(name) ? add(each) : nullptr) {
         added->age_ms += symptom_clock_ms() - group.measured_ms;

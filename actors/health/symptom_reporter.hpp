@@ -22,6 +22,7 @@ namespace lance::actors {
 
 class client_table;
 class retention_holds;
+class transaction_watch;
 
 class symptom_reporter {
  public:
@@ -35,7 +36,8 @@ class symptom_reporter {
   symptom_reporter(client::dialer own_node, const lag_book& lags,
                    const runtime::metrics_registry& metrics, const share_board& shares,
                    const client_table& clients, remote_reporter& remote,
-                   const retention_holds& holds, replica_source replicas);
+                   const retention_holds& holds, const transaction_watch& transactions,
+                   replica_source replicas);
 
   /// All sources must be added before the first report.
   void add_source(warning_source source) { sources_.push_back(std::move(source)); }
@@ -50,7 +52,8 @@ class symptom_reporter {
   void add_largest_topic(wire::disk_symptoms& disk, const visible_names& visible) const;
   [[nodiscard]] std::map<std::string_view, double> full_shares() const;
   void add_shares(wire::node_symptoms& to, const report_call& call);
-  void add_warnings(wire::node_symptoms& to, const report_call& call) const;
+  void add_warnings(wire::node_symptoms& to, const report_call& call,
+                    const std::string& only_group) const;
   void add_key_samples(wire::node_symptoms& to, const report_call& call, bool with_keys);
   [[nodiscard]] std::optional<wire::share_user> topic_user(std::string_view share,
                                                            const visible_names& visible);
@@ -63,6 +66,7 @@ class symptom_reporter {
   const client_table& clients_;
   remote_reporter& remote_;
   const retention_holds& holds_;
+  const transaction_watch& transactions_;
   const replica_source ask_replicas_;
   std::vector<warning_source> sources_;
   std::mutex topics_mutex_; ///< The mutex guards the next four members.

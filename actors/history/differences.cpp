@@ -137,6 +137,18 @@ change version_change(node_id node, const std::string& before, const std::string
           node_title(node) + ": " + from_to("version", &before, &now)};
 }
 
+change event_change(const std::string& group, const wire::group_event& event) {
+  auto text = "Group " + group + " " + wire::text_of(event);
+  if (const auto undo = ". To undo it: " + event.undo;
+      !event.undo.empty() && !event.undoes && text.size() + undo.size() <= change_text_bytes_max)
+    text += undo;
+  return {.kind = change_kind::group,
+          .scope = change_scope::group,
+          .text = std::move(text),
+          .topic = group,
+          .by = event.by};
+}
+
 changes policy_changes(const std::string& topic, const cluster::topic_policy& before,
                        const cluster::topic_policy& now) {
   changes found;

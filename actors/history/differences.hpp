@@ -12,6 +12,7 @@
 #include "cluster/metadata/topology.hpp"
 #include "cluster/security/security.hpp"
 #include "wire/client_report.hpp"
+#include "wire/group_events.hpp"
 
 namespace lance::actors::history {
 
@@ -28,6 +29,8 @@ inline constexpr std::string_view freeze_words = " stood still for about ";
 [[nodiscard]] std::string version_text(std::string_view version, std::string_view commit);
 [[nodiscard]] change version_change(node_id node, const std::string& before,
                                     const std::string& now);
+
+[[nodiscard]] change event_change(const std::string& group, const wire::group_event& event);
 
 [[nodiscard]] changes policy_changes(const std::string& topic, const cluster::topic_policy& before,
                                      const cluster::topic_policy& now);

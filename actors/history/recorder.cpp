@@ -16,6 +16,7 @@
 #include "runtime/log.hpp"
 #include "runtime/released_formats.hpp"
 #include "wire/byte_layout.hpp"
+#include "wire/recent_changes.hpp"
 
 namespace lance::actors::history {
 
@@ -71,6 +72,8 @@ recorder::recorder(sources from, report_service& reports)
   reports.provide(std::string{view_report_kind}, [this](const report_call& call) {
     return view_report(call, store_, tables_, from_.lags, notice());
   });
+  reports.provide(std::string{wire::recent_changes_report},
+                  [this](const report_call& call) { return changes_report(call, store_); });
   reports.provide(std::string{page_report_kind},
                   [this](const report_call& call) { return page_report(call, store_); });
 }

@@ -9,6 +9,7 @@
 #include "actors/history/series.hpp"
 #include "wire/byte_layout.hpp"
 #include "wire/client_report.hpp"
+#include "wire/recent_changes.hpp"
 
 namespace lance::actors::history {
 
@@ -44,6 +45,8 @@ bool may_see(const report_call& call, const change& what) {
   case change_scope::access:
   case change_scope::clients:
     return call.rights.has(rights::describe_access);
+  case change_scope::group: // The counts are about all topics of the group.
+    return call.visible.has_group(what.topic) && call.visible.has_all_topics();
   }
   return false;
 }
@@ -106,11 +109,12 @@ class view_writer {
           !wire::contains_query(at->text, query_.text) || !may_see(call_, *at))
         continue;
       if (total++ >= query_.offset && listed.size() < query_.limit)
-        listed.push_back({{"time_ms", at->time_us / 1000},
-                          {"kind", wire::to_text(at->kind)},
-                          {"topic", text_or_null(at->topic)},
-                          {"text", at->text},
-                          {"by", sees_authors ? text_or_null(at->by) : json{}}});
+        listed.push_back(
+            {{"time_ms", at->time_us / 1000},
+             {"kind", wire::to_text(at->kind)},
+             {"topic", at->scope == change_scope::group ? json{} : text_or_null(at->topic)},
+             {"text", at->text},
+             {"by", sees_authors ? text_or_null(at->by) : json{}}});
     }
     return {{"changes", std::move(listed)}, {"total", total}};
   }
@@ -221,6 +225,23 @@ result<std::string> view_report(const report_call& call, const store& kept,
     return printed(writer.rates());
   }
   return fail(errc::invalid_request);
+}
+
+result<std::string> changes_report(const report_call& call, const store& kept) {
+  constexpr std::size_t changes_max = 300;
+  const bool sees_authors = call.rights.has(cluster::rights::describe_access);
+  wire::recent_changes report{kept.now_ms()};
+  kept.read([&](const contents& all) {
+    const auto& listed = all.changes.all();
+    for (auto at = listed.rbegin(); at != listed.rend() && report.changes.size() < changes_max;
+         ++at)
+      if (at->kind != change_kind::client && may_see(call, *at)) {
+        auto& added = report.changes.emplace_back(
+            wire::recent_change{at->time_us / 1000, at->text, sees_authors ? at->by : ""});
+        (at->scope == change_scope::group ? added.group : added.topic) = at->topic;
+      }
+  });
+  return wire::encode(report);
 }
 
 result<std::string> page_report(const report_call& call, const store& kept) {

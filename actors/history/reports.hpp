@@ -13,6 +13,8 @@ namespace lance::actors::history {
 [[nodiscard]] result<std::string> view_report(const report_call& call, const store& kept,
                                               const cluster_watch& tables, const lag_book& lags,
                                               const std::string& notice);
+/// Returns the report of wire/recent_changes.hpp.
+[[nodiscard]] result<std::string> changes_report(const report_call& call, const store& kept);
 [[nodiscard]] result<std::string> page_report(const report_call& call, const store& kept);
 
 } // namespace lance::actors::history

@@ -87,19 +87,28 @@ struct sample {
   }
 };
 
-enum class change_kind : std::uint8_t { setting, leader, node, version, client };
-[[nodiscard]] constexpr std::array<std::string_view, 5> words_of(change_kind) noexcept {
-  return {"setting", "leader", "node", "version", "client"};
+/// The kind and the scope `group` need format level 6.
+enum class change_kind : std::uint8_t { setting, leader, node, version, client, group };
+[[nodiscard]] constexpr std::array<std::string_view, 6> words_of(change_kind) noexcept {
+  return {"setting", "leader", "node", "version", "client", "group"};
 }
 
 /// A caller sees a change only with the right to describe what its scope names.
-enum class change_scope : std::uint8_t { nodes, topic, topic_settings, config, access, clients };
+enum class change_scope : std::uint8_t {
+  nodes,
+  topic,
+  topic_settings,
+  config,
+  access,
+  clients,
+  group
+};
 
 struct change {
   change_kind kind = change_kind::node;
   change_scope scope = change_scope::nodes;
   std::string text{};
-  std::string topic{};
+  std::string topic{};       ///< With the scope `group`, this is the name of the group.
   node_id node{};            ///< The node has noticed the change.
   std::uint64_t time_us = 0; ///< No two changes of one node have the same time.
   std::string by{};          ///< The author is empty if unknown, and before format level 5.

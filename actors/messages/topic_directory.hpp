@@ -93,6 +93,11 @@ class topic_directory {
     return known->logs[at.partition];
   }
   [[nodiscard]] bool deleted(topic_id id) const { return id < next_ && find(id) == nullptr; }
+  /// Returns an empty text unless this node has seen the topic and its deletion.
+  [[nodiscard]] std::string former_name_of(topic_id id) const {
+    const auto before = former_.find(id);
+    return before == former_.end() ? std::string{} : before->second;
+  }
   /// Of a deleted topic: the one that has its name now.
   [[nodiscard]] std::optional<topic_id> successor_of(topic_id id) const {
     const auto before = former_.find(id);

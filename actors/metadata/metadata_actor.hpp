@@ -130,7 +130,7 @@ struct metadata_options {
   member_options member{};
   tee_rules tees{};
   storage::log_extents* extents = nullptr; ///< The extents outlive the actor.
-  tables_observer* observer = nullptr;     ///< The observer outlives the actor, and may be null.
+  std::vector<tables_observer*> observers; ///< The observers outlive the actor.
 };
 
 /// The journal, `__meta`, as if it were a topic.

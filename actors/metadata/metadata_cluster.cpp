@@ -235,7 +235,7 @@ void metadata_actor::cluster_part::complete_tables() {
   replicas_.limit_copies();
   replicas_.place_all();
   actor_.tees_->look();
-  if (auto* observer = actor_.options_.observer)
+  for (auto* observer : actor_.options_.observers)
     observer->completed(actor_.contents_);
   runtime::log(log_level::info, "journal_read",
                {{"entries", actor_.contents_.entries}, {"logs_here", replicas_.count()}});
@@ -248,7 +248,7 @@ void metadata_actor::cluster_part::applied(const applied_entry& what) {
   actor_.mirrors_->applied(what);
   if (what.mirrors)
     replicas_.note_mirrors_changed();
-  if (auto* observer = actor_.options_.observer)
+  for (auto* observer : actor_.options_.observers)
     observer->applied(actor_.contents_, what, leads() || tables() == tables_status::current);
   if (what.rights)
     actor_.tell_rights();
@@ -347,12 +347,13 @@ void metadata_actor::cluster_part::tick() {
   if (actor_.options_.bucket == nullptr &&
       std::ranges::all_of(actor_.contents_.places.nodes(), lacks_bucket))
     actor_.bucket_->forget_uploads();
-  if (auto* observer = actor_.options_.observer; observer != nullptr && journal_.complete()) {
+  if (journal_.complete()) {
     std::vector<tables_observer::peer> peers;
     for (const auto& [id, row] : actor_.contents_.places.nodes())
       if (id != options_.self.id)
         peers.push_back({id, state_.is_up(id), nodes_.condition_of(id)});
-    observer->tick(actor_.leaders_, peers);
+    for (auto* observer : actor_.options_.observers)
+      observer->tick(actor_.leaders_, peers);
   }
 }
 

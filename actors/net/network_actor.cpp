@@ -58,6 +58,22 @@ bool filtered_by_guard(const connection& from, wire::command code) noexcept {
           code == wire::command::describe_topic); // The handlers need the settings themselves.
 }
 
+/// A coordinator records who has reset or deleted a group, also if no rules apply. Returns that
+/// caller, or null for other requests. Kafka's tools reset with a commit that names no member.
+std::shared_ptr<const caller> author_for(const connection& from, wire::command code,
+                                         byte_view payload) {
+  using wire::command;
+  const auto member_at = payload.empty() ? 0 : 1 + std::to_integer<std::size_t>(payload[0]);
+  const bool may_reset = code == command::commit_classic_group && member_at < payload.size() &&
+                         payload[member_at] == std::byte{0};
+  if (!may_reset && code != command::set_group_offsets && code != command::set_group_positions &&
+      code != command::delete_group)
+    return nullptr;
+  if (from.client.who == nullptr)
+    return std::make_shared<const caller>(from.client.stranger);
+  return from.client.who->node ? nullptr : from.client.who;
+}
+
 /// The leader does not know when a client's login ends, so a forwarded FetchBatches carries a wait
 /// that ends in time. The result is that payload, or empty if the client's own payload will do.
 std::vector<std::byte> fetch_within_login(const connection& from, wire::command code,
@@ -866,10 +882,13 @@ void network_actor::hand_on(connection& from, const caf::actor& to, wire::comman
   const bool is_node = from.client.who != nullptr && from.client.who->node;
   const bool by_caller =
       is_node ? needs_caller(code) : judged(from, code) && !filtered_by_guard(from, code);
+  auto who = author_for(from, code, payload);
+  if (who == nullptr && by_caller)
+    who = asker(from);
   send(to, control_request{from.body_address(),
                            code,
                            {payload.begin(), payload.end()},
-                           by_caller ? asker(from) : nullptr,
+                           std::move(who),
                            from.request_ns()});
 }
 
@@ -984,6 +1003,10 @@ bool network_actor::forward(connection& from, std::uint64_t ticket, const client
                                                                         : wire::command{};
   added.judged = judged(from, code) && !filtered_by_guard(from, code);
   added.who = asker(from);
+  if (auto author = author_for(from, code, pieces.empty() ? byte_view{} : pieces.front())) {
+    added.judged = true; // Only such a request takes its caller to the other node.
+    added.who = std::move(author);
+  }
   added.frame.reserve(bytes);
   added.frame.resize(wire::frame_header_bytes);
   wire::encode_header(header, kind, added.frame.data());

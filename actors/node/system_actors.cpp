@@ -13,6 +13,7 @@
 #include "actors/health/hold_warnings.hpp"
 #include "actors/health/issuer_warnings.hpp"
 #include "actors/health/principal_warnings.hpp"
+#include "actors/history/differences.hpp"
 #include "actors/kafka/protocols.hpp"
 #include "actors/kafka/topic_defaults.hpp"
 #include "actors/messages/bucket_messages.hpp"
@@ -224,6 +225,7 @@ void node_actors::spawn_shards(const config::config& values) {
             .node_metrics = &with_.metrics,
             .move_min_bytes_per_s = values.cluster.move_min_bytes_per_s,
             .holds = &holds_,
+            .deleted = &deleted_logs_,
             .remote = remote_ != nullptr ? &remote_->segments() : nullptr,
             .owner_interval_ns =
                 std::min<std::uint64_t>(values.remote.state_s, values.remote.segment_s) * s_in_ns},
@@ -304,7 +306,11 @@ void node_actors::spawn_metadata(const config::config& values, const tee_reach& 
       std::ranges::all_of(config::listeners_of(values), [](const auto& each) {
         return each.shorthand == "kafka.bind" || config::on_loopback(each.bind);
       });
-  options.observer = history_ != nullptr ? &history_->observer() : nullptr;
+  options.observers = {
+      &retentions_.emplace(wire::retention{values.retention.max_age_s, values.retention.max_bytes},
+                           values.retention.grace_s, clock_)};
+  if (history_ != nullptr)
+    options.observers.push_back(&history_->observer());
   options.member = with_.cluster.member();
   if (!options.member.read_to)
     with_.access.keep(std::nullopt); // until the journal has been read
@@ -346,14 +352,14 @@ void node_actors::spawn_groups(const config::config& values) {
                            values.remote.state_s, [this] { return ask_for_replicas(); });
   reports_.provide(std::string{wire::remote_report_kind},
                    [this](const report_call& call) { return remote_reporter_->report(call); });
-  symptoms_ = std::make_unique<symptom_reporter>(dial_own_node(networks_), lags_, with_.metrics,
-                                                 shares_, clients_, *remote_reporter_, holds_,
-                                                 [this] { return ask_for_replicas(); });
+  symptoms_ = std::make_unique<symptom_reporter>(
+      dial_own_node(networks_), lags_, with_.metrics, shares_, clients_, *remote_reporter_, holds_,
+      transactions_, [this] { return ask_for_replicas(); });
   symptoms_->add_source([this](const report_call&, std::vector<wire::warning>& to) {
     add_hold_warnings(holds_, runtime::real_clock{}.steady_ns(), to);
   });
   symptoms_->add_source([this](const report_call& call, std::vector<wire::warning>& to) {
-    remote_reporter_->add_warnings(call, to);
+    remote_reporter_->add_warnings(call, with_.disk.directory->identity().id, to);
   });
   hold_watch_ = std::make_unique<hold_watch>(dial_own_node(networks_), holds_,
                                              with_.disk.directory->formats());
@@ -362,12 +368,14 @@ void node_actors::spawn_groups(const config::config& values) {
                    [this](const report_call& call) { return symptoms_->report(call); });
   lag_watch_ = std::make_unique<lag_watch>(
       dial_own_node(networks_), lags_, with_.metrics.make_set(), with_.memory.shares.groups.limit(),
-      wire::retention{values.retention.max_age_s, values.retention.max_bytes},
-      [this, has_bucket = values.remote.enabled()] {
+      wire::retention{values.retention.max_age_s, values.retention.max_bytes}, *retentions_,
+      [this] {
         symptoms_->sample();
-        if (has_bucket)
-          remote_reporter_->sample();
+        remote_reporter_->sample();
       });
+  reports_.provide(std::string{deletions_report}, [this](const report_call& call) {
+    return report_deletions(call, deleted_logs_, clients_.authors(), clock_.steady_ns() / ms_in_ns);
+  });
   group_actor_options options;
   options.settings = {with_.disk.directory->identity().id,
                       static_cast<std::uint32_t>(values.groups.session_timeout_ms),
@@ -383,7 +391,12 @@ void node_actors::spawn_groups(const config::config& values) {
       .timeout_max_ms = static_cast<std::int32_t>(values.kafka.transaction_timeout_max_s * 1000),
       .memory_bytes = with_.memory.shares.of_transactions(),
       .access = &with_.access,
-      .set_back_ms = with_.disk.set_back_ms};
+      .set_back_ms = with_.disk.set_back_ms,
+      .watch = &transactions_};
+  if (history_ != nullptr)
+    options.note_event = [this](const std::string& group, const wire::group_event& event) {
+      history_->kept().note(history::event_change(group, event));
+    };
   options.watch = &transactions_;
   options.shares = &shares_;
   if (values.groups.retention_s >= 0)

@@ -130,6 +130,9 @@ class node_actors {
   lag_book lags_;
   share_board shares_;
   retention_holds holds_;
+  runtime::real_clock clock_;
+  deleted_logs deleted_logs_;
+  std::optional<shortened_retentions> retentions_;
   mirror::mirror_metrics mirror_metrics_;
   remote_board remote_board_;
   std::unique_ptr<remote::service> remote_; ///< The pointer is null without [remote].

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "actors/messages/deleted_logs.hpp"
 #include "actors/messages/group_logs.hpp"
 #include "actors/messages/internal_logs.hpp"
 #include "actors/shard/compaction_outlook.hpp"
@@ -341,6 +342,8 @@ void log_lifecycle::remove(const delete_log& wanted) {
   if (const auto* was = std::get_if<shard_log::recovering>(&log->state);
       was != nullptr && was->requester)
     shard_.send(was->requester, log_opened{log->id, was->cookie, false, errc::topic_not_found});
+  if (!wanted.moved && log->files != nullptr && shard_.options.deleted != nullptr)
+    shard_.options.deleted->note(log->directory, log->files->durable_records().value);
   const bool quarantine = wanted.given_up || (wanted.moved && log->is_damaged());
   log->state = shard_log::deleting{wanted, quarantine};
   end(*log);

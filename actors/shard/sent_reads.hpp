@@ -42,13 +42,24 @@ class sent_reads {
 inline void sent_reads::note(wire::reader_tag reader, std::uint64_t first, std::uint64_t end) {
   if (first >= end)
     return;
-  for (auto& [range, used] : entries_)
-    if (range.reader == reader && !range.dropped && range.first <= first && first <= range.end) {
-      range.end = std::max(range.end, end);
-      used = ++uses_;
-      return;
-    }
-  add({reader, first, end});
+  // Consumers of two groups may have one tag. The one that begins later gets a range of its own,
+  // which shows where it began. A consumer that fetches again and again gets only a few.
+  constexpr std::size_t ranges_of_reader_max = 4;
+  entry* around = nullptr;
+  std::size_t ranges = 0;
+  for (auto& each : entries_) {
+    const auto& range = each.range;
+    if (range.reader != reader || range.dropped)
+      continue;
+    ++ranges;
+    if (range.first <= first && first <= range.end && (around == nullptr || range.end == first))
+      around = &each;
+  }
+  if (around == nullptr ||
+      (around->range.first < first && first < around->range.end && ranges < ranges_of_reader_max))
+    return add({reader, first, end});
+  around->range.end = std::max(around->range.end, end);
+  around->used = ++uses_;
 }
 
 inline void sent_reads::note_miss(wire::reader_tag reader, std::uint64_t record) {

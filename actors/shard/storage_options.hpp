@@ -25,6 +25,7 @@ class segment_service;
 
 namespace lance::actors {
 
+class deleted_logs;
 class retention_holds;
 
 struct replication_options {
@@ -55,6 +56,7 @@ struct shard_storage_options {
   std::uint64_t move_min_bytes_per_s = MiB;
   /// The board outlives the actor. Only a shard whose topics name no groups may lack it.
   retention_holds* holds = nullptr;
+  deleted_logs* deleted = nullptr; ///< The board outlives the actor, and may be null.
   /// The service outlives the actor. A node without a bucket has none.
   remote::segment_service* remote = nullptr;
   std::uint64_t owner_interval_ns = 60 * s_in_ns; ///< Interval of the reads of `owner`.

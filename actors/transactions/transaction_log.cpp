@@ -246,6 +246,10 @@ void transaction_log::decided(const std::string& id, bool commit, end_cause caus
                    {{"id", id},
                     {"reason", "the coordinator's log may have lost entries"},
                     {"suppressed", permit->held_back}});
+  if (commit && settings_.watch != nullptr) {
+    const auto now_ns = clock_.steady_ns();
+    settings_.watch->note_commit(id, table_.age_ms(id, now_ns), now_ns / ms_in_ns);
+  }
   if (cause != end_cause::timeout)
     return metrics_.add(commit ? runtime::counter::transactions_committed
                                : runtime::counter::transactions_aborted);

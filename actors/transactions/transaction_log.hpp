@@ -36,6 +36,7 @@ struct transaction_settings {
   std::string cluster{};                 ///< The name changes whenever rows may have been lost.
   const access_source* access = nullptr; ///< Without it, every caller sees every name.
   std::uint64_t set_back_ms = 0;         ///< The node's logs were last set back at this Unix time.
+  transaction_watch* watch = nullptr;    ///< The watch hears of each commit, and may be null.
 };
 
 class transaction_log_host {

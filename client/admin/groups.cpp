@@ -114,6 +114,29 @@ outcome<wire::group_description> groups::describe(const std::string& group) {
       wire::decode_group_description);
 }
 
+outcome<wire::group_description> groups::describe_with_former(const std::string& group) {
+  if (const auto fits = judge(group); !fits)
+    return tl::unexpected{fits.error()};
+  auto payload = wire::encode_group_name(group);
+  payload.push_back(wire::describe_former_offsets);
+  return server_.ask({command::describe_group, payload, command::topic_response},
+                     wire::decode_group_description);
+}
+
+outcome<> groups::delete_offsets(const std::string& group,
+                                 std::span<const wire::group_partition> partitions) {
+  auto done = judge(group);
+  while (done && !partitions.empty()) {
+    const auto some = partitions.first(std::min(partitions.size(), wire::group_offsets_max));
+    done =
+        change(command::delete_group_positions,
+               wire::encode(wire::get_group_positions_request{group, {some.begin(), some.end()}}),
+               admin::effect::none);
+    partitions = partitions.subspan(some.size());
+  }
+  return done;
+}
+
 outcome<> groups::set_offsets(const wire::set_group_offsets_request& what) {
   return tell(what, command::set_group_positions, command::set_group_offsets);
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,11 @@ class groups {
   [[nodiscard]] outcome<std::vector<wire::group_summary>> list();
   /// Errors of these: unknown_member where there is no such group or member.
   [[nodiscard]] outcome<wire::group_description> describe(const std::string& group);
+  /// Adds the offsets that an undo restores, and also answers for a group that has only events.
+  [[nodiscard]] outcome<wire::group_description> describe_with_former(const std::string& group);
+  /// Errors: invalid_request (members read one of the topics).
+  [[nodiscard]] outcome<> delete_offsets(const std::string& group,
+                                         std::span<const wire::group_partition> partitions);
   /// Makes a group that does not exist, if the coordinator is no longer of 0.1. Errors:
   /// invalid_request (a member reads one of the partitions).
   [[nodiscard]] outcome<> set_offsets(const wire::set_group_offsets_request& what);

@@ -4,6 +4,7 @@
 
 #include "client/records/units.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/shell_word.hpp"
 #include "wire/kept_groups.hpp"
 #include "wire/retention_rule.hpp"
 
@@ -119,6 +120,14 @@ std::uint64_t stored_records(const wire::topic_description& topic) noexcept {
 std::optional<wire::pending_deletion> estimate_deletion(admin& server,
                                                         const wire::topic_info& topic,
                                                         std::uint64_t in_secs, deadline until) {
+  std::map<log_id, record_number> kept;
+  return estimate_deletion(server, topic, in_secs, until, kept);
+}
+
+std::optional<wire::pending_deletion> estimate_deletion(admin& server,
+                                                        const wire::topic_info& topic,
+                                                        std::uint64_t in_secs, deadline until,
+                                                        std::map<log_id, record_number>& kept) {
   const auto logs = server.partitions(topic.name);
   if (!logs)
     return std::nullopt;
@@ -133,10 +142,33 @@ std::optional<wire::pending_deletion> estimate_deletion(admin& server,
     const auto part = deletion_of(server, (*logs)[at], *extent, topic.policy, in_secs);
     if (!part)
       return std::nullopt;
+    kept[(*logs)[at]] = record_number{extent->first.first_record.value + part->records};
     all.records += part->records;
     all.bytes += part->bytes;
   }
   return all;
+}
+
+std::string command_to_undo(const std::string& topic, const wire::topic_policy& before,
+                            const wire::topic_policy& changed, bool no_compact) {
+  std::string options;
+  const auto add = [&](const std::string& option) {
+    options.append(options.empty() ? "" : " ").append(option);
+  };
+  if (changed.max_age_secs)
+    add("--max-age " + show_seconds(before.max_age_secs.value_or(0)));
+  if (changed.max_bytes)
+    add("--max-bytes " + std::to_string(before.max_bytes.value_or(0)));
+  auto settings = changed.settings;
+  if (changed.max_bytes && wire::keeps_at_least(before.settings)) // A size alone ends the rule.
+    wire::set(settings, wire::retention_rule_setting, {});
+  for (const auto& each : settings)
+    add("--setting " +
+        runtime::shell_word(each.name + "=" +
+                            std::string{wire::value_of(before.settings, each.name)}));
+  if (no_compact)
+    add("--no-compact");
+  return runtime::lnc_command("topic set", topic, options);
 }
 
 } // namespace lance::client

@@ -1,6 +1,7 @@
 // The functions say what a topic holds, what its retention keeps, and what it would delete.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 
@@ -33,5 +34,15 @@ namespace lance::client {
                                                                       const wire::topic_info& topic,
                                                                       std::uint64_t in_secs,
                                                                       deadline until);
+/// Does the same, and gives `kept` the first record that stays in each log.
+[[nodiscard]] std::optional<wire::pending_deletion>
+estimate_deletion(admin& server, const wire::topic_info& topic, std::uint64_t in_secs,
+                  deadline until, std::map<log_id, record_number>& kept);
+
+/// Returns the command that gives the members and settings of `changed` their values of `before`.
+[[nodiscard]] std::string command_to_undo(const std::string& topic,
+                                          const wire::topic_policy& before,
+                                          const wire::topic_policy& changed,
+                                          bool no_compact = false);
 
 } // namespace lance::client

@@ -50,6 +50,29 @@ outcome<std::vector<wire::transaction_info>> transactions::list(bool open_only) 
   return all;
 }
 
+outcome<std::uint64_t> transactions::last_write_ms(const wire::transaction_info& transaction) {
+  const admin::one_deadline bounded{server_};
+  std::int64_t last_ms = 0;
+  for (const auto& topic : transaction.topics) {
+    const auto logs = server_.partitions(topic.name);
+    if (!logs)
+      return tl::unexpected{logs.error()};
+    for (const auto partition : topic.partitions) {
+      if (partition >= logs->size())
+        continue;
+      const auto listed = ask<wire::producer_list>(
+          wire::command::describe_producers, wire::describe_producers_request{(*logs)[partition]},
+          admin::effect::none);
+      if (!listed)
+        return tl::unexpected{listed.error()};
+      for (const auto& each : listed->producers)
+        if (each.producer == transaction.producer)
+          last_ms = std::max(last_ms, each.last_time_ms);
+    }
+  }
+  return static_cast<std::uint64_t>(last_ms);
+}
+
 // The request is never repeated, because it could then abort the producer's next transaction.
 outcome<> transactions::abort(const std::string& id) {
   using wire::kafka::error_code;

@@ -18,6 +18,9 @@ class transactions {
   /// Returns the transactional ids of all coordinators, the one with the oldest open transaction
   /// first. The call fails if any coordinator does not answer.
   [[nodiscard]] outcome<std::vector<wire::transaction_info>> list(bool open_only);
+  /// Returns the Unix time of the producer's last write in the transaction's partitions, by the
+  /// clocks of their leaders, or 0. The call needs the right to read the topics.
+  [[nodiscard]] outcome<std::uint64_t> last_write_ms(const wire::transaction_info& transaction);
   /// Aborts the ongoing transaction, as its timeout would. The error is unknown_member for an
   /// unknown id, and invalid_request if the id has no ongoing transaction.
   [[nodiscard]] outcome<> abort(const std::string& id);

@@ -66,16 +66,6 @@ constexpr std::array<refusal_wording, 14> refusal_wordings{{
      "Check the client's TLS version, and that an authority in tls.ca has signed its certificate."},
 }};
 
-void add_login_command(problem& to, const wire::client_refusal& refusal) {
-  // No new password is proposed. Any stranger can fail a login, and a new password would lock out
-  // the clients that have the right one.
-  if (refusal.reason.ends_with("_token") || refusal.reason == "unknown_user") {
-    to.commands.push_back({"List the users and tokens", "lnc token list --cluster"});
-  } else if (refusal.reason == "too_many_connections" || refusal.reason == "node_full") {
-    to.commands.push_back({"Show the connections of each client", "lnc client list"});
-  }
-}
-
 std::optional<problem> refusal_problem(const wire::client_refusal& refusal, std::uint64_t now_ms) {
   const auto* wording = std::ranges::find_if(
       refusal_wordings, [&](const auto& each) { return refusal.reason.starts_with(each.reason); });
@@ -98,7 +88,15 @@ std::optional<problem> refusal_problem(const wire::client_refusal& refusal, std:
                .since_ms = refusal.times.first_ms,
                .nodes = refusal.nodes,
                .clients = {{name}}};
-  add_login_command(made, refusal);
+  // A single failure may be a typing error.
+  if (refusal.times.count < 3)
+    made.severity = problem_severity::advice;
+  // No new password is proposed. Any stranger can fail a login, and a new password would lock out
+  // the clients that have the right one.
+  if (refusal.reason.ends_with("_token") || refusal.reason == "unknown_user")
+    made.commands.push_back({"List the users and tokens", "lnc token list --cluster"});
+  else if (refusal.reason == "too_many_connections" || refusal.reason == "node_full")
+    made.commands.push_back({"Show the connections of each client", "lnc client list"});
   return made;
 }
 
@@ -121,41 +119,6 @@ bool was_granted(const wire::client_info& client) {
           ((describes || error.operation == "write") && has_used(client.writes)));
 }
 
-struct needed_grant {
-  std::string_view label;
-  std::string_view operation;
-};
-
-// Clients describe a resource before they use it, so the right to describe would only lead to the
-// next denial. The rights to read and to write include it.
-std::vector<needed_grant> grants_for(const wire::client_info& client) {
-  const auto& error = client.last_error;
-  const auto is_one_of = [&](std::initializer_list<std::string_view> requests) {
-    return std::ranges::count(requests, std::string_view{error.request}) > 0;
-  };
-  if (error.operation != "describe")
-    return {{"Grant the right", error.operation}};
-  if (error.resource == "group" && is_one_of({"FindCoordinator", "OffsetFetch"}))
-    return {{"If it is a consumer, grant the right", "read"},
-            {"If it only watches the group", "describe"}};
-  if (error.resource == "topic" && is_one_of({"ConsumerGroupHeartbeat"}))
-    return {{"Grant the right", "read"}};
-  if (error.resource == "topic" && is_one_of({"ListOffsets", "OffsetFetch"}))
-    return {{"If it is a consumer, grant the right", "read"},
-            {"If it only watches the topic", "describe"}};
-  if (error.resource == "topic") {
-    std::vector<needed_grant> grants{{"Grant the right to a producer", "write"},
-                                     {"Or to a consumer", "read"}};
-    if (client.reads.traffic.bytes > 0 && client.writes.traffic.bytes == 0)
-      grants = {{"Grant the right to a consumer", "read"}, {"Or to a producer", "write"}};
-    return grants;
-  }
-  if (error.resource == to_text(wire::acl_resource::transactional_id) &&
-      is_one_of({"FindCoordinator"}))
-    return {{"Grant the right", "write"}};
-  return {{"Grant the right", error.operation}};
-}
-
 struct error_wording {
   std::string_view code;
   std::string_view title; ///< The title follows the client's name.
@@ -166,8 +129,8 @@ struct error_wording {
 
 constexpr error_wording fenced_producer_wording{
     "PRODUCER_FENCED", "is fenced again and again",
-    "Each producer that starts with a transactional.id fences the previous one, so two that share "
-    "an id stop each other. A transaction that exceeds transaction.timeout.ms is fenced, too.",
+    "Possible causes are transactions that exceed transaction.timeout.ms, and two producers with "
+    "one transactional.id: each that starts fences the previous one.",
     "Give each running producer its own transactional.id. If it has one, let it commit sooner, or "
     "raise transaction.timeout.ms.",
     true};
@@ -303,18 +266,14 @@ void word_denial(problem& to, const wire::client_info& client, std::span<const w
   if (error.operation.empty() || error.name.empty() || error.name == "*" ||
       identity == "anonymous" || identity.size() >= wire::client_text_bytes_max)
     return;
-  const auto principal = wire::principal_of(identity);
-  for (const auto& [label, operation] : grants_for(client)) {
-    auto words = runtime::shell_word(operation) + " " + runtime::shell_word(error.resource);
-    std::ranges::replace(words, '_', '-');
-    to.commands.insert(
-        to.commands.end() - 1,
-        {std::string{label},
-         lnc_line("acl add " + runtime::shell_word(principal) + " " + words, error.name)});
-  }
-  if (error.operation == "describe" && error.resource == "topic")
-    to.remedy += " Producers and consumers both describe a topic first, so choose the right for "
-                 "this client's work. A consumer also needs the right to read its group.";
+  // The command grants only what was denied. Which right the client needs next would be a guess.
+  auto words = runtime::shell_word(error.operation) + " " + runtime::shell_word(error.resource);
+  std::ranges::replace(words, '_', '-');
+  const auto verb = "acl add " + runtime::shell_word(wire::principal_of(identity)) + " " + words;
+  to.commands.insert(to.commands.begin(), {"Grant the right", lnc_line(verb, error.name)});
+  if (error.operation == "describe")
+    to.remedy += " Clients describe a resource before they use it, so a denial of read or write "
+                 "may follow. Each of these rights includes describe.";
 }
 
 std::optional<problem> error_problem(const wire::client_info& client, std::uint64_t now_ms,
@@ -370,6 +329,7 @@ problem throttle_problem(const wire::client_info& client) {
   const auto holder = first_identity(client.key);
   const auto mebibytes = std::to_string(2 * flow.traffic.bytes_per_s / MiB + 1);
   problem made{.kind = "client_throttled",
+               .severity = problem_severity::advice,
                .title = "Client " + name + " is throttled by a quota",
                .cause = "A quota has delayed " + show_count(client.throttled.count, "request") +
                         " from " + client.key.address + ". The client " +

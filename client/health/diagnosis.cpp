@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cstdlib>
 #include <iterator>
 #include <set>
 #include <tuple>
 
+#include "client/admin/node_reports.hpp"
 #include "client/health/acknowledgements.hpp"
 #include "client/health/client_problems.hpp"
 #include "client/health/group_problems.hpp"
@@ -13,6 +15,7 @@
 #include "client/health/node_problems.hpp"
 #include "client/health/remote_problems.hpp"
 #include "client/health/share_problems.hpp"
+#include "client/health/transaction_problems.hpp"
 #include "client/records/units.hpp"
 
 namespace lance::client {
@@ -20,18 +23,6 @@ namespace lance::client {
 namespace {
 
 constexpr std::size_t shown_problems_max = 50;
-constexpr std::size_t shown_transactions_max = 5;
-
-// A finding has only the id of a transaction, and the coordinator also knows its topics.
-void detail_transactions(diagnosis& to, const std::vector<wire::transaction_info>& open) {
-  std::vector<problem> detailed;
-  for (const auto& each : open)
-    if (each.state == wire::transaction_state::ongoing && detailed.size() < shown_transactions_max)
-      detailed.push_back(transaction_problem(each, to.time_ms));
-  if (!detailed.empty())
-    std::erase_if(to.problems, [](const auto& each) { return each.kind == "transaction_open"; });
-  std::ranges::move(detailed, std::back_inserter(to.problems));
-}
 
 void add_group_problems(diagnosis& to, const std::vector<wire::transaction_info>& open) {
   std::vector<const wire::group_symptoms*> groups;
@@ -123,6 +114,34 @@ void find_affected(admin& servers, diagnosis& to) {
       add_affected(each, groups, clients);
 }
 
+// One node has the changes of all. Without its console, it has no history.
+void add_changes(admin& servers, node_id asked, diagnosis& to) {
+  constexpr std::uint64_t before_ms = 600'000;
+  constexpr std::uint64_t noticed_within_ms = 15'000;
+  constexpr std::size_t changes_max = 3;
+  if (std::ranges::none_of(to.problems, &problem::is_urgent))
+    return;
+  const auto reports = ask_nodes(servers, {std::string{wire::recent_changes_report}, {}, {asked}});
+  if (!reports || reports->empty())
+    return;
+  auto recent =
+      wire::decode_recent_changes(as_bytes(reports->front().body)).value_or(wire::recent_changes{});
+  for (auto& change : recent.changes) {
+    change.time_ms += to.time_ms - recent.now_ms;
+    for (auto& each : to.problems) {
+      const auto since_ms = each.since_ms.value_or(to.time_ms);
+      const auto concerns = [](const affected_names& hit, const std::string& name) {
+        return name.empty() || std::ranges::count(hit.names, name) > 0;
+      };
+      if (each.is_urgent() && each.changes.size() < changes_max &&
+          change.time_ms + before_ms >= since_ms &&
+          change.time_ms <= since_ms + noticed_within_ms && concerns(each.topics, change.topic) &&
+          concerns(each.groups, change.group))
+        each.changes.push_back(change);
+    }
+  }
+}
+
 void sum_up(diagnosis& to, const cluster_findings& found, bool degraded) {
   const auto urgent =
       static_cast<std::size_t>(std::ranges::count_if(to.problems, &problem::is_urgent));
@@ -171,15 +190,23 @@ diagnosis diagnose(const connection_options& servers, const cluster_findings& fo
   if (std::ranges::any_of(found.findings,
                           [](const auto& each) { return each.kind.starts_with("transaction_"); }))
     open = ask_long_transactions(servers, made.symptoms.notices);
-  detail_transactions(made, open);
   // A full share is the cause of the clients' errors, so it comes first.
   std::ranges::move(share_problems(made.symptoms, made.time_ms), std::back_inserter(made.problems));
+  std::int64_t skew_ms = 0;
   if (reports) {
     const auto troubled = ask_clients(server, {.troubled_secs = client_trouble_secs}, made);
     add_wrong_clocks(made.problems, troubled.clocks_ahead_ms);
+    for (const auto& [node, ahead_ms] : troubled.clocks_ahead_ms)
+      skew_ms = std::max(skew_ms, std::abs(ahead_ms));
     std::ranges::move(client_problems(troubled, degraded, ask_denials(server, troubled)),
                       std::back_inserter(made.problems));
   }
+  // A finding has only the id of a transaction, and the coordinator also knows its topics.
+  auto detailed = transaction_problems(servers, open, made.symptoms, made.time_ms,
+                                       static_cast<std::uint64_t>(skew_ms));
+  if (!detailed.empty())
+    std::erase_if(made.problems, [](const auto& each) { return each.kind == "transaction_open"; });
+  std::ranges::move(detailed, std::back_inserter(made.problems));
   add_group_problems(made, open);
   if (found.mirrors)
     std::ranges::move(mirror_problems(*found.mirrors), std::back_inserter(made.problems));
@@ -200,8 +227,10 @@ diagnosis diagnose(const connection_options& servers, const cluster_findings& fo
   sum_up(made, found, degraded);
   made.omitted_problems = made.problems.size() - std::min(made.problems.size(), shown_problems_max);
   made.problems.resize(made.problems.size() - made.omitted_problems);
-  if (reports)
+  if (reports) {
     find_affected(server, made);
+    add_changes(server, found.status.node, made);
+  }
   for (auto& each : made.problems)
     for (auto* names : {&each.topics, &each.groups, &each.clients})
       names->shorten();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/records/units.hpp"
+#include "runtime/shell_word.hpp"
 #include "wire/control_json.hpp"
 
 namespace lance::client {
@@ -14,8 +15,6 @@ constexpr std::uint64_t retired_after_ms = 86'400'000;
 /// A group's last commit and the coordinator's look at it are up to so far apart.
 constexpr std::uint64_t look_slack_ms = 10'000;
 
-/// One consumer may end for any reason. The record is a suspect when so many have ended on it.
-constexpr std::uint32_t suspicious_attempts = 2;
 /// A partition is hot if it gets so much of what an even spread would give it.
 constexpr std::uint32_t hot_percent_of_even = 170;
 
@@ -33,7 +32,8 @@ suggested_command describe_command(const wire::group_symptoms& group) {
   return {"Show its members and their lag", lnc_line("group describe", group.name)};
 }
 
-void add_record_commands(problem& to, const wire::group_symptoms& group, bool with_skip) {
+void add_record_commands(problem& to, const wire::group_symptoms& group) {
+  constexpr std::size_t copy_prefix_max = 240;
   const auto& at = group.stuck.front();
   if (!at.record)
     return;
@@ -42,9 +42,13 @@ void add_record_commands(problem& to, const wire::group_symptoms& group, bool wi
   to.commands.push_back({"Read the record", "lnc consume " + partition + " --offset record:" +
                                                 record + " --count 1 --format full"});
   // A consumer that crashes and restarts may be a member again when the command runs.
-  if (with_skip)
-    to.commands.push_back({"Skip it", lnc_line("group skip", group.name,
-                                               partition + " --record " + record + " --kick")});
+  if (at.suspect)
+    to.commands.push_back(
+        {"If the record is bad, copy and skip it",
+         lnc_line("group skip", group.name,
+                  partition + " --record " + record + " --kick " +
+                      runtime::lnc_option("--copy-to",
+                                          at.topic.substr(0, copy_prefix_max) + "-skipped"))});
 }
 
 // The lag ends in front of an open transaction, so its records never make a group look stuck. Only
@@ -59,34 +63,41 @@ problem held_problem(const wire::group_symptoms& group, const wire::transaction_
   auto made = transaction_problem(transaction, transaction.age_ms);
   made.kind = "group_held";
   made.title = "Group " + group.name + " waits for transaction " + transaction.id;
+  made.severity = problem_severity::warning;
   made.reach = problem_reach::named;
   return made;
 }
 
 problem stuck_problem(const wire::group_symptoms& group) {
   const auto& at = group.stuck.front();
-  const bool suspect = at.failed_attempts >= suspicious_attempts;
+  const auto waited = show_seconds(at.age_ms / 1000);
   problem made{.kind = "group_stuck",
-               .title = "Group " + group.name + " is stuck on " + place_of(at),
-               .remedy = suspect ? "Repair the consumer, or skip the record. If the consumer "
-                                   "commits in batches, it may fail on a later record."
-                                 : "Nothing shows yet that the record is to blame. Look into the "
-                                   "log of the consumer, and restart it if it hangs."};
-  if (suspect)
-    made.cause = "Its consumer has crashed or left at least " + show_count(at.departures, "time") +
-                 " without committing this record.";
-  else if (group.members == 0 || at.member.empty())
-    made.cause = "Its consumer has crashed or left without committing this record.";
-  else
+               .title = "Group " + group.name + " is stuck " +
+                        (group.stuck_count > 1 ? "in " + show_count(group.stuck_count, "partition")
+                                               : "on " + place_of(at)),
+               .remedy = "Nothing shows that a record is to blame. Look into the log of the "
+                         "consumer, and at the services that it calls."};
+  if (at.suspect)
+    made.remedy = "The group commits in its other partitions, so the record is a possible cause. "
+                  "If the consumer commits in batches, it may fail on a later one.";
+  if (at.failed_attempts > 1) {
+    made.cause = "Its consumers have ended " + show_count(at.failed_attempts, "time") +
+                 " without committing " + place_of(at) + ".";
+  } else if (at.member.empty() || (at.unread && group.members == 0)) {
+    made.cause = "No member has committed " + place_of(at) + " for " + waited + ".";
+    if (at.unread)
+      made.remedy = "A possible cause is a partition that was added after the consumers had "
+                    "started. Let them discover it, and begin there at the earliest offset.";
+  } else {
     made.cause = "Consumer " + (at.client_id.empty() ? at.member : at.client_id) +
-                 (at.host.empty() ? "" : " at " + at.host) + " has not committed it for " +
-                 show_seconds(at.age_ms / 1000) + ": it hangs, has crashed, or is very slow.";
-  made.cause += " The group lags by " + backlog_of(group);
-  made.cause += group.stuck_count > 1
-                    ? ", and is stuck in " + show_count(group.stuck_count, "partition") + "."
-                    : ".";
-  add_record_commands(made, group, suspect);
-  if (made.commands.size() < 2 || group.stuck_count > 1)
+                 (at.host.empty() ? "" : " at " + at.host) + " has not committed " + place_of(at) +
+                 " for " + waited + ".";
+  }
+  made.cause += " The group lags by " + backlog_of(group) + ".";
+  if (group.subscriptions_differ)
+    made.cause += " Its members subscribe to different topics, which is a possible cause.";
+  add_record_commands(made, group);
+  if (!at.suspect)
     made.commands.push_back(describe_command(group));
   return made;
 }
@@ -104,7 +115,7 @@ problem stopped_problem(const wire::group_symptoms& group) {
     made.severity = problem_severity::advice;
     made.remedy += " If the group is no longer needed: " + lnc_line("group delete", group.name);
   }
-  add_record_commands(made, group, false);
+  add_record_commands(made, group);
   return made;
 }
 
@@ -156,6 +167,7 @@ problem lagging_problem(const wire::group_symptoms& group) {
   problem made{.kind = "group_lags",
                .title = "Group " + group.name + " lags by " + backlog_of(group),
                .cause = group.catching_up ? "It is catching up with a backlog"
+                        : group.advice    ? "Its backlog does not grow clearly"
                                           : "It reads more slowly than the producers write",
                .remedy = "Start more consumers, up to one for each partition, or make them faster.",
                .commands = {describe_command(group)}};
@@ -197,7 +209,7 @@ problem unstable_problem(const wire::group_symptoms& group) {
     made.cause = "A consumer has dropped out " + show_count(loop->departures, "time") +
                  " in a row, last " + show_seconds(loop->lifetime_ms / 1000) + " after it joined";
     if (loop->poll_interval_ms > 0) {
-      made.cause += ". That fits a consumer that does not poll within its max.poll.interval.ms "
+      made.cause += ". A possible cause is that it does not poll within its max.poll.interval.ms "
                     "of " +
                     std::to_string(loop->poll_interval_ms) + ".";
       made.remedy = "Raise max.poll.interval.ms, or let the consumer work on fewer records between "
@@ -233,6 +245,10 @@ std::optional<problem> group_problem(const wire::group_symptoms& group,
         std::ranges::find_if(open, [&](const auto& each) { return waits_behind(group, each); });
     made = holder == open.end() ? stuck_problem(group) : held_problem(group, *holder);
   }
+  if (group.usual_ms > 0)
+    made.cause += " Its records usually wait " + show_seconds(group.usual_ms / 1000) + ".";
+  if (group.advice)
+    made.severity = problem_severity::advice;
   made.since_ms = now_ms - group.age_ms;
   made.topics = {group.stuck_count == 1 && !group.stuck.empty()
                      ? std::vector{group.stuck.front().topic}
@@ -242,27 +258,6 @@ std::optional<problem> group_problem(const wire::group_symptoms& group,
   for (auto* names : {&made.topics, &made.groups, &made.clients})
     names->shorten();
   make_safe_to_paste(made); // The page of a group shows its problem without a diagnosis.
-  return made;
-}
-
-problem transaction_problem(const wire::transaction_info& transaction, std::uint64_t now_ms) {
-  const auto timeout_ms = static_cast<std::uint64_t>(std::max(0, transaction.timeout_ms));
-  problem made{
-      .kind = "transaction_open",
-      .title = "Transaction " + transaction.id + " is still open, and readers wait",
-      .cause = "Its producer has neither committed nor aborted it for " +
-               show_seconds(transaction.age_ms / 1000) +
-               ". Consumers with read_committed cannot pass it.",
-      .remedy = "Abort the transaction only if its producer is gone or hangs: a producer that "
-                "still works would lose these records. It times out in " +
-                show_seconds((timeout_ms - std::min(timeout_ms, transaction.age_ms)) / 1000) + ".",
-      .commands = {{"Abort it (its records are discarded)",
-                    lnc_line("transaction abort", transaction.id)}},
-      .since_ms = now_ms - transaction.age_ms,
-      .groups = {transaction.groups},
-      .reach = transaction.topics.empty() ? problem_reach::named : problem_reach::readers};
-  for (const auto& topic : transaction.topics)
-    made.topics.names.push_back(topic.name);
   return made;
 }
 

@@ -1,12 +1,10 @@
-// Makes the problems of consumer groups and transactions. The functions are pure, for any thread.
+// Makes the problems of consumer groups. The function is pure, for any thread.
 #pragma once
 
 #include <optional>
 #include <span>
 
-#include "client/health/problem.hpp"
-#include "wire/symptoms.hpp"
-#include "wire/transaction_commands.hpp"
+#include "client/health/transaction_problems.hpp"
 
 namespace lance::client {
 
@@ -15,8 +13,5 @@ namespace lance::client {
 [[nodiscard]] std::optional<problem> group_problem(const wire::group_symptoms& group,
                                                    std::span<const wire::transaction_info> open,
                                                    std::uint64_t now_ms);
-/// The transaction is ongoing.
-[[nodiscard]] problem transaction_problem(const wire::transaction_info& transaction,
-                                          std::uint64_t now_ms);
 
 } // namespace lance::client

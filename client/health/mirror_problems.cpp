@@ -15,10 +15,6 @@ namespace {
 /// The alert LanceMirrorBehind has the same limit.
 constexpr std::uint64_t mirror_behind_ms = 60'000;
 
-std::string mirror_sentence(std::string text) {
-  return capitalized(text.ends_with('.') ? std::move(text) : text + ".");
-}
-
 class link_advisor {
  public:
   // A caller that may not describe the cluster gets the topics without their link.
@@ -58,13 +54,13 @@ class link_advisor {
     }
     if (!error.is_set())
       return;
-    made.cause = mirror_sentence("the last attempt failed with " + mirror_error_text(error));
+    made.cause = as_sentence("the last attempt failed with " + mirror_error_text(error));
     // The remedy suggests a fail-over only if it gets a topic, and an own topic needs none.
     const auto awaits_source = [](const auto* each) { return !each->row.is_forked(); };
     if (topic.empty() && error.cause == wire::mirror_cause::unreachable &&
         std::ranges::any_of(topics_, awaits_source))
       topic = "TOPIC";
-    made.remedy = mirror_sentence(wire::mirror_remedy(error.cause, name_, topic));
+    made.remedy = as_sentence(wire::mirror_remedy(error.cause, name_, topic));
     if (has_moved_all(list_, name_)) {
       made.remedy += " All topics of the link are own.";
       made.commands.push_back({"If the source will not return", lnc_line("mirror delete", name_)});
@@ -190,7 +186,7 @@ class link_advisor {
       remarks.push_back(each.subject + ": " + mirror_error_text(each.error));
     if (remarks.empty())
       return;
-    made.cause = mirror_sentence(remarks.front());
+    made.cause = as_sentence(remarks.front());
     if (remarks.size() > 1)
       made.cause += " The link has " + show_count(remarks.size() - 1, "more remark") + ".";
     made.remedy = "Check that the applications do not need what is missing.";

@@ -80,9 +80,6 @@ class node_advisor {
     if (topics.empty())
       for (const auto& each : finding.partitions)
         topics.push_back(each.topic);
-    if (kind == "transaction_open" && !finding.concerns.empty())
-      made.commands.push_back({"Abort it (its records are discarded)",
-                               lnc_line("transaction abort", finding.concerns.front())});
     add_commands(made, row, topics.empty() ? "" : topics.front());
     const bool internal = std::ranges::any_of(topics, wire::is_internal_log_name);
     // Partitions keep their leaders while the cluster elects a leader for its metadata.
@@ -383,6 +380,10 @@ void add_wrong_clocks(std::vector<problem>& to, const std::map<node_id, std::int
 problem warning_problem(const wire::warning& warning, std::uint64_t now_ms) {
   const bool of_nodes = warning.subject.empty() && !warning.nodes.empty();
   auto made = problem_of(warning.kind, of_nodes ? node_words(warning.nodes) : warning.subject);
+  if (warning.advice)
+    made.severity = problem_severity::advice;
+  if (warning.kind == "retention_shortened")
+    made.reach = problem_reach::readers;
   made.cause = warning.cause;
   made.remedy = warning.remedy;
   made.since_ms = now_ms - std::min(now_ms, warning.age_ms);

@@ -51,6 +51,10 @@ std::string capitalized(std::string text) {
   return text;
 }
 
+std::string as_sentence(const std::string& text) {
+  return capitalized(text.empty() || text.ends_with('.') ? text : text + ".");
+}
+
 void make_safe_to_paste(problem& shown) {
   const auto withheld = std::erase_if(shown.commands, [](const suggested_command& each) {
     return !runtime::safe_to_paste(each.command);

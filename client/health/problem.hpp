@@ -12,6 +12,7 @@
 #include "wire/acknowledgements.hpp"
 #include "wire/finding.hpp"
 #include "wire/problem_kinds.hpp"
+#include "wire/recent_changes.hpp"
 #include "wire/symptoms.hpp"
 
 namespace lance::client {
@@ -57,6 +58,7 @@ struct problem {
   std::string subject{}; ///< Without a subject, the id has the first names that the problem has.
   std::string id{};
   std::optional<wire::acknowledgement> acknowledged{};
+  std::vector<wire::recent_change> changes{}; ///< These came just before, and may be unrelated.
 
   /// An acknowledged warning leaves the console green. A critical problem always counts.
   [[nodiscard]] bool is_urgent() const noexcept {
@@ -78,6 +80,7 @@ struct problem {
     io("topics", self.topics);
     io("groups", self.groups);
     io("clients", self.clients);
+    io("changes", self.changes);
   }
 };
 
@@ -89,6 +92,8 @@ struct problem {
 [[nodiscard]] suggested_command command_of(const wire::problem_kind& row, std::string_view name);
 /// Returns the text with a capital letter, unless it begins with a command.
 [[nodiscard]] std::string capitalized(std::string text);
+/// Does the same, and ends a text that is not empty with a full stop.
+[[nodiscard]] std::string as_sentence(const std::string& text);
 
 /// Removes each command that is not safe to paste, and says so in the remedy. The texts lose their
 /// control characters, because they may quote commands too. Every problem passes this function

@@ -29,11 +29,6 @@ struct node_bucket {
   const wire::remote_report* report = nullptr;
 };
 
-std::string remote_sentence(std::string text) {
-  return text.empty() || text.ends_with('.') ? capitalized(std::move(text))
-                                             : capitalized(std::move(text)) + ".";
-}
-
 std::string remote_age(std::uint64_t ms) {
   constexpr std::uint64_t minute_ms = 60'000;
   return spell_seconds((ms < 2 * minute_ms ? ms : ms - ms % minute_ms) / 1000);
@@ -55,7 +50,7 @@ problem unreadable_problem(std::vector<wire::remote_segment> segments, std::uint
   if (segments.size() > 1)
     made.cause += ". The same holds for " + show_count(segments.size() - 1, "older range") +
                   ", from record " + std::to_string(segments.front().first.value) + " on";
-  made.cause = remote_sentence(std::move(made.cause));
+  made.cause = as_sentence(std::move(made.cause));
   made.remedy =
       "Consumers fail there. A replica that still has the segments uploads them again, so start "
       "all nodes first. Otherwise copy the objects from the previous store, a version or a backup "
@@ -228,11 +223,11 @@ class bucket_advisor {
     const auto age_ms = *failure.lasts_ms + failure.age_ms;
     auto& made = add(problem_of("remote_store_fails", {}), nodes, age_ms);
     made.cause =
-        remote_sentence("requests have failed for " + remote_age(age_ms) + ": " + failure.answer) +
+        as_sentence("requests have failed for " + remote_age(age_ms) + ": " + failure.answer) +
         consequences(nodes);
     made.remedy =
         (failure.remedy.empty() ? "Check the store, the network to it, and the section [remote]."
-                                : remote_sentence(failure.remedy)) +
+                                : as_sentence(failure.remedy)) +
         " The nodes retry automatically. Producers and readers of local records do not "
         "wait for the store.";
     made.commands.push_back(
@@ -276,11 +271,10 @@ class bucket_advisor {
     const auto& oldest = *first.oldest_waiting;
     auto& made = add(problem_of("remote_uploads_lag", {}), nodes, oldest.age_ms);
     const bool fails = first.failure && first.failure->age_ms < oldest.age_ms;
-    const auto failure =
-        fails ? remote_sentence("some requests fail: " + first.failure->answer) : "";
+    const auto failure = fails ? as_sentence("some requests fail: " + first.failure->answer) : "";
     if (!oldest.problem.empty())
       made.cause =
-          remote_sentence("an upload is held up: " + oldest.problem) + (fails ? " " : "") + failure;
+          as_sentence("an upload is held up: " + oldest.problem) + (fails ? " " : "") + failure;
     else
       made.cause = fails ? failure : "The store answers, but the uploads have not caught up.";
     made.cause += consequences(nodes);
@@ -304,7 +298,7 @@ class bucket_advisor {
     made.cause = "A restore would lack the changes of topics, users or offsets of the last " +
                  remote_age(*first.state_age_ms) + ", and the deletion of objects may wait.";
     if (first.failure && first.failure->age_ms < *first.state_age_ms)
-      made.cause += " " + remote_sentence("some requests fail: " + first.failure->answer);
+      made.cause += " " + as_sentence("some requests fail: " + first.failure->answer);
     made.remedy = "Check that the credentials of the node may list and write below state/. "
                   "lnc remote status shows the last request that has failed.";
   }
@@ -320,7 +314,6 @@ class bucket_advisor {
                  " that belong to no partition of this cluster.";
     made.remedy = "They may hold the only copy of some records. When these are not needed, delete "
                   "them with lnc remote give-up.";
-    made.commands.insert(made.commands.begin(), {"Delete the objects", "lnc remote give-up"});
   }
 
   const std::uint64_t now_ms_;

@@ -69,6 +69,18 @@ void gap_book::begin(topic_partition at, std::uint64_t position, bool noted) {
   mark.is_new = mark.is_new && !noted;
 }
 
+void gap_book::note_start(const gap_start& start) {
+  starts_.try_emplace(start.at, start);
+}
+
+void gap_book::leave_start(topic_partition at, std::uint64_t position, std::uint64_t revision) {
+  const auto left = starts_.extract(at);
+  if (!left || left.mapped().revision == revision || position <= left.mapped().record ||
+      is_new(at) || marks_.contains(at))
+    return;
+  mark_of(at, left.mapped().record).is_new = true;
+}
+
 std::vector<gap> gap_book::take_open(gap_mark& mark, std::uint64_t end) {
   open_gaps_ -= mark.open.gaps().size();
   auto taken = mark.open.take_below(end);
@@ -92,7 +104,14 @@ void gap_book::check(const gap_check& seen, const moment& now) {
   if (sample.resets != resets_ || (sample.committed ? !now.position : !is_new(sample.at)))
     return;
   widths_.try_emplace(sample.at.topic, sample.partitions);
-  auto& mark = mark_of(sample.at, now.position);
+  // A group whose only offset lies beyond the end has read nothing of this log.
+  const bool is_first = !marks_.contains(sample.at);
+  auto& mark = mark_of(sample.at, seen.beyond ? seen.start : now.position);
+  if (seen.beyond && (is_first || mark.lowest == sample.lowest)) {
+    mark.is_new = true;
+    mark.watched_revision = 0;
+    return;
+  }
   if (mark.lowest != sample.lowest)
     return;
   if (seen.set_back)
@@ -257,6 +276,7 @@ void gap_book::forget(topic_id topic) {
        each != marks_.end() && each->first.topic == topic; each = marks_.lower_bound({topic, 0}))
     forget(each->first);
   widths_.erase(topic);
+  std::erase_if(starts_, [&](const auto& each) { return each.first.topic == topic; });
   closed_.drop(topic);
 }
 
@@ -293,7 +313,8 @@ std::uint64_t gap_book::records() const noexcept {
 
 std::size_t gap_book::memory_bytes() const noexcept {
   return closed_.memory_bytes() + open_gaps_ * sizeof(gap) + widths_.size() * map_node_bytes +
-         marks_.size() * (sizeof(gap_mark) + map_node_bytes);
+         marks_.size() * (sizeof(gap_mark) + map_node_bytes) +
+         starts_.size() * (sizeof(gap_start) + map_node_bytes);
 }
 
 std::vector<gap_page> gap_book::pages() const {

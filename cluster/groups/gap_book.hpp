@@ -54,6 +54,7 @@ struct gap_check {
   bool unwatched = false;    ///< Such a reader may have asked a former leader.
   bool lost = false;         ///< Files with records from `sample.lowest` on are missing.
   bool set_back = false;
+  bool beyond = false; ///< The position is beyond the confirmed end. The flag needs format level 6.
   // The remaining members are asked for only if needs_sent() says so (gap_questions.hpp).
   bool traced = false; ///< The leader has told what it has sent.
   /// The ascending ranges were sent to the group, or have no records that a consumer gets.
@@ -62,7 +63,7 @@ struct gap_check {
   std::uint64_t unsure_end = 0;
   static void layout(auto& self, auto& io) {
     io.all(self.sample, self.start, self.end, self.next, self.deleted);
-    io.flags({}, self.passed, self.unwatched, self.lost, self.set_back, self.traced);
+    io.flags({}, self.passed, self.unwatched, self.lost, self.set_back, self.traced, self.beyond);
     io(self.unsure_end);
     io(self.read, {.count_max = read_max, .width = 1});
   }
@@ -84,7 +85,9 @@ struct gap_mark {
   /// While the row has this revision, no record from `unsent` on was sent to the group.
   std::uint64_t deserted_revision = 0;
   std::uint64_t unsent = 0;
-  bool is_new = false;    ///< The partition came later than the group, and has no checked commit.
+  /// The consumers may begin at the end of the log: the partition came later than the group, the
+  /// group had only a start there, or its position was beyond the end. A checked commit ends that.
+  bool is_new = false;
   bool overtaken = false; ///< A check has seen the start of the log above `lowest`.
   /// The list has deleted records from `settled` on. A later commit may show that they were read.
   gap_list open{};
@@ -115,6 +118,17 @@ struct topic_width {
   friend bool operator==(const topic_width&, const topic_width&) = default;
 };
 
+/// A group has a start in a partition from its first assignment until its first commit there.
+struct gap_start {
+  topic_partition at{};
+  std::uint64_t record = 0;
+  /// The members of this revision of the group's row began at the record or before it. With 0, the
+  /// record is an earlier position of the group.
+  std::uint64_t revision = 0;
+  static void layout(auto& self, auto& io) { io.all(self.at, self.record, self.revision); }
+  friend bool operator==(const gap_start&, const gap_start&) = default;
+};
+
 /// A snapshot has a book in pages. A page replaces the list, and adds marks and widths.
 struct gap_page {
   static constexpr std::size_t rows_max = 1'000;
@@ -142,6 +156,11 @@ class gap_book {
   /// Remembers where the group was, if a commit replaces a position that no check has seen.
   /// `noted` says that the coordinator has set this position, so no consumer began elsewhere.
   void begin(topic_partition at, std::uint64_t position, bool noted);
+  /// Keeps an earlier start in the same partition.
+  void note_start(const gap_start& start);
+  /// The group commits its first offset in the partition, or has got it otherwise if `position` is
+  /// 0. The next check finds out whether later members have passed over records after the start.
+  void leave_start(topic_partition at, std::uint64_t position, std::uint64_t revision);
   /// Ignores a check whose sample is out of date, so a check may be repeated.
   void check(const gap_check& seen, const moment& now);
   /// An operator moves the group from `now.position` to `target`.
@@ -154,6 +173,10 @@ class gap_book {
   /// Returns whether the partition was added after the group had begun to read its topic.
   [[nodiscard]] bool is_new(topic_partition at) const noexcept;
   [[nodiscard]] bool knows(topic_id topic) const noexcept { return widths_.contains(topic); }
+  [[nodiscard]] const std::map<topic_id, std::uint32_t>& widths() const noexcept { return widths_; }
+  [[nodiscard]] const std::map<topic_partition, gap_start>& starts() const noexcept {
+    return starts_;
+  }
   [[nodiscard]] std::uint64_t resets() const noexcept { return resets_; }
   /// Returns the listed gaps, newest first. The pointers are valid until the next change.
   [[nodiscard]] std::vector<const gap*> gaps() const;
@@ -176,6 +199,7 @@ class gap_book {
   gap_list closed_;
   std::map<topic_partition, gap_mark> marks_;
   std::map<topic_id, std::uint32_t> widths_;
+  std::map<topic_partition, gap_start> starts_; ///< A snapshot has them outside of the pages.
   std::uint64_t resets_ = 0;
   std::size_t open_gaps_ = 0; ///< The count covers all marks, for memory_bytes().
 };

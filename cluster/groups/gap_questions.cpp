@@ -29,6 +29,7 @@ std::optional<gap_question> question_about(const group_table::group_state& group
   asked.has_news = mark == nullptr || !group.gaps.knows(at.topic);
   asked.is_new = mark == nullptr ? is_new : mark->is_new;
   asked.has_moved = sample.position != sample.lowest;
+  asked.is_unwatched_new = asked.is_new;
   if (mark == nullptr)
     return asked;
   asked.was_reset = mark->has_unchecked();
@@ -52,7 +53,7 @@ bool is_worth_an_entry(const gap_question& asked, const gap_check& seen) noexcep
   if (seen.set_back)
     return true;
   if (sample.position > seen.end)
-    return false;
+    return seen.beyond && !asked.is_new;
   if (seen.start > sample.position)
     return asked.has_news || seen.start > asked.listed_end;
   return asked.has_news || seen.next > asked.settled ||
@@ -60,12 +61,12 @@ bool is_worth_an_entry(const gap_question& asked, const gap_check& seen) noexcep
 }
 
 bool needs_deletions(const gap_question& asked, const gap_check& seen) noexcept {
-  return seen.end < asked.known_end ||
+  return seen.end < std::max(asked.known_end, asked.sample.position) ||
          (seen.start > asked.sample.lowest && is_worth_an_entry(asked, seen));
 }
 
 bool needs_sent(const gap_question& asked, const gap_check& seen) noexcept {
-  if (!asked.sample.may_jump || !asked.has_moved || seen.set_back)
+  if (!asked.sample.may_jump || !asked.has_moved || seen.set_back || seen.beyond)
     return false;
   return asked.is_new ||
          (seen.start > asked.sample.lowest && (seen.passed || seen.unwatched || !asked.is_watched));
@@ -86,6 +87,28 @@ void add_read(gap_check& seen, gap_range range) {
   read.insert(read.erase(first, last), range);
 }
 
+namespace {
+
+// The leader cannot tell two readers with one client id and address apart. Returns the last record
+// at which one of them began although the other had been sent the records before, or 0.
+std::uint64_t late_beginning(std::span<const wire::sent_range> sent, const group_readers& readers,
+                             std::uint64_t position) {
+  std::uint64_t latest = 0;
+  for (const auto& late : sent) {
+    const auto is_passed_by = [&](const wire::sent_range& other) {
+      return other.reader == late.reader && !other.dropped && other.first < late.first &&
+             late.first < other.end;
+    };
+    if (!late.dropped && late.first < late.end && late.first <= position &&
+        std::ranges::count(readers.tags, late.reader) > 0 &&
+        std::ranges::any_of(sent, is_passed_by))
+      latest = std::max(latest, late.first);
+  }
+  return latest;
+}
+
+} // namespace
+
 void trace(gap_check& seen, const gap_question& asked, const group_readers& readers,
            std::span<const wire::sent_range> sent) {
   seen.traced = true;
@@ -93,7 +116,9 @@ void trace(gap_check& seen, const gap_question& asked, const group_readers& read
   const bool is_anybody = std::ranges::count(readers.tags, wire::unnamed_reader) > 0;
   const gap_range asked_range{asked.sample.lowest,
                               asked.was_reset ? seen.end : asked.sample.position};
-  std::vector<gap_range> doubtful;
+  const auto shared_end =
+      asked.is_unwatched_new ? late_beginning(sent, readers, asked.sample.position) : 0;
+  std::vector<gap_range> doubtful{{asked_range.first, shared_end}};
   for (const auto& each : sent) {
     const gap_range range{each.first == each.end ? asked_range.first
                                                  : std::max(each.first, asked_range.first),
@@ -106,7 +131,7 @@ void trace(gap_check& seen, const gap_question& asked, const group_readers& read
         (is_anybody || std::ranges::count(readers.tags, each.reader) > 0)) {
       // After a reset, the group may have dropped records that it had committed before.
       if (!each.dropped || asked.was_reset)
-        add_read(seen, range);
+        add_read(seen, {std::max(range.first, shared_end), range.end});
     } else if (each.reader == wire::unnamed_reader || !readers.is_complete ||
                std::ranges::any_of(readers.tags, is_alike)) {
       doubtful.push_back(range);

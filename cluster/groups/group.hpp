@@ -17,6 +17,7 @@
 #include "cluster/groups/gap_book.hpp"
 #include "cluster/groups/group_configured.hpp"
 #include "cluster/groups/group_entry_kind.hpp"
+#include "cluster/groups/group_habits.hpp"
 #include "cluster/metadata/topology.hpp"
 #include "cluster/mirror/group_origin.hpp"
 #include "runtime/bytes.hpp"
@@ -575,13 +576,110 @@ struct reset_marks_kept {
   friend bool operator==(const reset_marks_kept&, const reset_marks_kept&) = default;
 };
 
-using group_entry =
-    std::variant<group_changed, group_kept, group_removed, group_offsets_committed,
-                 group_offsets_kept, topic_forgotten, next_group_member, classic_changed,
-                 classic_kept, positions_removed, committer_changed, offsets_pending,
-                 offsets_settled, positions_restored, offsets_placed, groups_idle, groups_expired,
-                 gaps_checked, offsets_reset, gaps_kept, offsets_copied, origin_kept,
-                 resets_tracked, reset_marks_kept, offsets_merged, group_configured>;
+// --- events --------------------------------------------------------------------------------------
+
+struct event_offset {
+  partition_offset former;
+  std::uint64_t end = 0; ///< The record to which a reset has moved the group, or the log's end.
+  bool existed = false;  ///< Without a commit, `former` has at most the group's start.
+  static void layout(auto& self, auto& io) {
+    io(self.former, {}, offset_form::positions);
+    io.all(self.end, self.existed);
+  }
+  friend bool operator==(const event_offset&, const event_offset&) = default;
+};
+
+/// The table's form of a wire::group_event.
+struct stored_event {
+  std::string group{};
+  std::uint64_t number = 0;
+  wire::group_event_kind kind{};
+  std::string topic{}; ///< The name of the topic that was deleted, or whose retention has changed.
+  std::string by{};
+  std::uint64_t time_ms = 0;
+  std::uint64_t unread = 0;
+  std::uint64_t repeated = 0;
+  bool noted = false;        ///< The look at the lag has completed the event.
+  bool partial = false;      ///< The counts lack some partitions.
+  bool truncated = false;    ///< The offsets were too many to keep.
+  bool undoes = false;       ///< See wire::group_event.
+  bool may_continue = false; ///< The reset's last entry was full.
+  bool resumed = false;      ///< Members have returned, and the offsets have become their starts.
+  bool brief = false;        ///< The group had the pace `brief`.
+  std::vector<event_offset> offsets{};
+  static void layout(auto& self, auto& io) {
+    io.all(self.group, self.number, self.kind, self.topic, self.by, self.time_ms, self.unread,
+           self.repeated);
+    io.flags({}, self.noted, self.partial, self.truncated, self.undoes, self.may_continue,
+             self.resumed, self.brief);
+    io(self.offsets);
+  }
+  friend bool operator==(const stored_event&, const stored_event&) = default;
+};
+
+/// The entry removes groups as groups_expired or group_removed does, and records an event for each.
+struct groups_discarded {
+  wire::group_event_kind cause{};
+  std::string by;
+  std::uint64_t time_ms = 0;
+  std::vector<std::string> groups;
+  static constexpr auto kind = group_entry_kind::groups_discarded;
+  static void layout(auto& self, auto& io) {
+    io.all(self.cause, self.by, self.time_ms);
+    io(self.groups, {.count_min = 1, .count_max = entry_groups_max});
+  }
+  friend bool operator==(const groups_discarded&, const groups_discarded&) = default;
+};
+
+/// The entry acts as topic_forgotten, and records an event for each group with offsets there.
+struct topic_discarded {
+  topic_id topic;
+  std::string name;
+  std::uint64_t time_ms = 0;
+  static constexpr auto kind = group_entry_kind::topic_discarded;
+  static void layout(auto& self, auto& io) { io.all(self.topic, self.name, self.time_ms); }
+  friend bool operator==(const topic_discarded&, const topic_discarded&) = default;
+};
+
+/// The entry gives the event with this number its author, counts and ends, or adds an event whose
+/// number is 0. It is never rejected.
+struct event_noted {
+  stored_event event;
+  static constexpr auto kind = group_entry_kind::event_noted;
+  static void layout(auto& self, auto& io) { io(self.event); }
+  friend bool operator==(const event_noted&, const event_noted&) = default;
+};
+
+/// A snapshot has all events in this entry, which replaces those of the table.
+struct events_kept {
+  std::uint64_t last_number = 0;
+  std::vector<stored_event> events;
+  static constexpr auto kind = group_entry_kind::events_kept;
+  static void layout(auto& self, auto& io) { io.all(self.last_number, self.events); }
+  friend bool operator==(const events_kept&, const events_kept&) = default;
+};
+
+/// The entry notes the starts of a group in partitions in which it has neither a start nor an
+/// offset. It is never rejected.
+struct starts_noted {
+  std::string group;
+  std::uint64_t event = 0; ///< The starts come from the event with this number, unless it is 0.
+  std::vector<gap_start> starts;
+  static constexpr auto kind = group_entry_kind::starts_noted;
+  static void layout(auto& self, auto& io) {
+    io.all(self.group, self.event);
+    io(self.starts, {.count_max = group_places_max});
+  }
+  friend bool operator==(const starts_noted&, const starts_noted&) = default;
+};
+
+using group_entry = std::variant<
+    group_changed, group_kept, group_removed, group_offsets_committed, group_offsets_kept,
+    topic_forgotten, next_group_member, classic_changed, classic_kept, positions_removed,
+    committer_changed, offsets_pending, offsets_settled, positions_restored, offsets_placed,
+    groups_idle, groups_expired, gaps_checked, offsets_reset, gaps_kept, offsets_copied,
+    origin_kept, resets_tracked, reset_marks_kept, offsets_merged, group_configured,
+    groups_discarded, topic_discarded, event_noted, events_kept, starts_noted, habits_noted>;
 
 /// The same as a build of format level 1 reads it: offsets in bytes alone.
 [[nodiscard]] group_entry in_first_format(group_entry entry);

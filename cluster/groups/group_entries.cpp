@@ -111,6 +111,24 @@ bool consistent(const origin_kept& entry) {
 bool consistent(const reset_marks_kept& entry) {
   return !entry.group.empty() && ascending(entry.marks, &partition_reset_mark::at);
 }
+bool consistent(const groups_discarded& entry) {
+  return std::ranges::none_of(entry.groups, [](const auto& name) { return name.empty(); });
+}
+bool consistent(const topic_discarded& entry) {
+  return !entry.name.empty();
+}
+bool consistent(const event_noted& entry) {
+  return !entry.event.group.empty();
+}
+bool consistent(const events_kept& entry) {
+  return std::ranges::none_of(entry.events, [](const auto& one) { return one.group.empty(); });
+}
+bool consistent(const starts_noted& entry) {
+  return !entry.group.empty();
+}
+bool consistent(const habits_noted& entry) {
+  return !entry.group.empty();
+}
 bool consistent(const resets_tracked&) {
   return true;
 }

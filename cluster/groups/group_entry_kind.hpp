@@ -42,13 +42,19 @@ enum class group_entry_kind : std::uint8_t {
   reset_marks_kept = 0x6e,
   offsets_merged = 0x6f,
   configured = 0x70,
+  groups_discarded = 0x71,
+  topic_discarded = 0x72,
+  event_noted = 0x73,
+  events_kept = 0x74,
+  starts_noted = 0x75,
+  habits_noted = 0x76,
 };
 
 /// Returns whether entries of this kind belong to consumer groups. Transactions share their logs.
 [[nodiscard]] constexpr bool is_group_entry(std::uint8_t number) noexcept {
   const auto kind = static_cast<group_entry_kind>(number);
   return (kind >= group_entry_kind::changed && kind <= group_entry_kind::positions_restored) ||
-         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::configured);
+         (kind >= group_entry_kind::offsets_pending && kind <= group_entry_kind::habits_noted);
 }
 
 } // namespace lance::cluster

@@ -267,6 +267,11 @@ void group_table::put(group_state& of, std::span<const partition_offset> offsets
   for (const auto& one : offsets) {
     const auto [at, fresh] = of.offsets.try_emplace(one.at, partition_offset{});
     offset_count_ += fresh ? 1 : 0;
+    if (fresh && !of.gaps.starts().empty())
+      change_gaps(of, [&](gap_book& gaps) {
+        const bool is_commit = tracks_gaps_ && one.record && !one.is_negative() && !one.copied;
+        gaps.leave_start(one.at, is_commit ? one.record->value : 0, of.row.revision);
+      });
     if (const auto& former = at->second; tracks_gaps_ && former.record && !former.is_negative() &&
                                          former.record != one.record &&
                                          (former.noted || of.gaps.find(one.at) == nullptr))
@@ -330,7 +335,7 @@ result<> group_table::change(const group_removed& entry) {
   for (const auto& [partition, offset] : at->second.offsets)
     metadata_bytes_ -= offset.metadata.size();
   pending_bytes_ -= at->second.pending.memory_bytes();
-  gap_bytes_ -= at->second.gaps.memory_bytes();
+  gap_bytes_ -= at->second.gaps.memory_bytes() + at->second.habits.memory_bytes();
   groups_.erase(at);
   return {};
 }
@@ -495,6 +500,8 @@ result<> group_table::change(const offsets_reset& entry) {
   if (at == groups_.end())
     return fail(errc::invalid_request);
   auto& of = at->second;
+  if (tracks_events())
+    note_reset(of, entry);
   change_gaps(of, [&](gap_book& gaps) {
     for (const auto& one : entry.offsets)
       if (one.record && !one.is_negative())
@@ -575,11 +582,21 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
       entries.push_back(encode(std::move(each)));
     for (auto& each : of.gaps.pages())
       entries.push_back(encode(gaps_kept{name, std::move(each)}));
+    if (!of.gaps.starts().empty()) {
+      starts_noted kept{name, 0, {}};
+      for (const auto& [at, start] : of.gaps.starts())
+        kept.starts.push_back(start);
+      entries.push_back(encode(std::move(kept)));
+    }
+    if (of.habits != group_habits{})
+      entries.push_back(encode(habits_noted{name, of.habits}));
     if (of.idle_since)
       entries.push_back(encode(groups_idle{*of.idle_since, false, {name}}));
   }
   for (const auto& [name, config] : configs_)
     entries.push_back(encode(group_configured{name, config}));
+  if (events_ != event_table{})
+    entries.push_back(encode(events_.snapshot()));
   // This entry comes last, so that loading the offsets uses up no marks.
   if (last_reset_mark_)
     entries.push_back(encode(resets_tracked{*last_reset_mark_}));

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/groups/event_table.hpp"
 #include "cluster/groups/group.hpp"
 #include "cluster/groups/pending_offsets.hpp"
 
@@ -45,6 +46,7 @@ class group_table {
     std::optional<idle_mark> idle_since{};
     gap_book gaps{};
     group_origin origin{};
+    group_habits habits{};
     /// A client that joins or commits makes a copy own, so that no later link overwrites its work.
     void note_use() noexcept { origin.own = origin.own || origin.copied; }
     /// Returns the committed record number, if the group has one in the partition.
@@ -141,12 +143,15 @@ class group_table {
   [[nodiscard]] bool tracks_gaps() const noexcept { return tracks_gaps_; }
   /// Returns whether the table assigns partition_offset::reset_mark.
   [[nodiscard]] bool tracks_resets() const noexcept { return last_reset_mark_.has_value(); }
+  /// Events, starts and habits need the same format level as reset marks.
+  [[nodiscard]] bool tracks_events() const noexcept { return tracks_resets(); }
+  [[nodiscard]] const event_table& events() const noexcept { return events_; }
 
   friend bool operator==(const group_table& a, const group_table& b) {
     return a.next_member_ == b.next_member_ && a.age_s_ == b.age_s_ &&
            a.new_cluster_ == b.new_cluster_ && a.tracks_gaps_ == b.tracks_gaps_ &&
            a.last_reset_mark_ == b.last_reset_mark_ && a.groups_ == b.groups_ &&
-           a.configs_ == b.configs_;
+           a.configs_ == b.configs_ && a.events_ == b.events_;
   }
 
  private:
@@ -178,6 +183,14 @@ class group_table {
   result<> change(const resets_tracked& entry);
   result<> change(const reset_marks_kept& entry);
   result<> change(const group_configured& entry);
+  result<> change(const groups_discarded& entry);
+  result<> change(const topic_discarded& entry);
+  result<> change(const event_noted& entry);
+  result<> change(const events_kept& entry);
+  result<> change(const starts_noted& entry);
+  result<> change(const habits_noted& entry);
+  void add_event(stored_event event);
+  void note_reset(const group_state& of, const offsets_reset& entry);
   group_state& put_copies(const std::string& group, const group_origin& origin,
                           std::span<const partition_offset> offsets);
   void change_gaps(group_state& of, const auto& edit);
@@ -191,6 +204,7 @@ class group_table {
   std::size_t offsets_max_;
   std::map<std::string, group_state, std::less<>> groups_;
   std::map<std::string, wire::group_config, std::less<>> configs_;
+  event_table events_;
   std::size_t offset_count_ = 0;
   std::size_t metadata_bytes_ = 0;
   std::size_t row_bytes_ = 0;

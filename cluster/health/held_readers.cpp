@@ -22,9 +22,7 @@ wire::finding held_finding(const wire::held_transaction& held, bool with_id) {
   } else {
     made.kind = "transaction_open";
     made.problem = "readers wait: " + name + " has been open for " + age;
-    made.remedy = "if its producer is gone, wait for its timeout, or run: " +
-                  runtime::lnc_command("transaction abort",
-                                       with_id && runtime::safe_to_paste(held.id) ? held.id : "ID");
+    made.remedy = "it ends when its producer commits, or at its timeout: lnc transaction list";
   }
   if (held.count > 1)
     made.problem += " (and " + std::to_string(held.count - 1) + " more: lnc transaction list)";

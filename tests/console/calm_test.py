@@ -2,21 +2,23 @@
 
     calm_test.py <bindir> [--minutes N]
 
-Steady clients must raise no warning for N minutes. Then come a rolling restart, a balance, a
-deployment of consumers and a batch job, none of whose warnings may last a minute beyond it."""
+Steady clients, and the applications of harmless.py, must raise no warning for N minutes. Then come a
+rolling restart, a balance, a deployment of consumers and a batch job, none of whose warnings may last
+a minute beyond it."""
 
 import argparse
 import contextlib
 import threading
 import time
 
+from tests.console import harmless
 from tests.console.stage import Stage, order
 from tests.system.lib import harness
 from tests.system.lib.waiting import wait_for
 
 STEADY_SECONDS = 3600
 GRACE_SECONDS = 60
-# The watch outlasts the longest wait of a rule, which is that for the writers of a topic.
+# The watch outlasts the longest wait of a rule, which is that for a first transaction.
 WATCH_SECONDS = 150
 
 
@@ -103,6 +105,8 @@ class Calm(harness.Test):
             self.stage.keep_reading("search", "prices", auto_commit_interval_ms=25_000)
             self.members = {group: [self.start_consumer(group, **settings) for _ in range(3)]
                             for group, settings in self.groups.items()}
+            for start in harmless.SITUATIONS:
+                start(self.stage)
             self.watch(STEADY_SECONDS, "with steady clients")
             for step in (self.restart_nodes, self.balance, self.deploy_consumers, self.run_batch_job):
                 step()

@@ -132,17 +132,20 @@ def too_few_partitions(stage):
 
 @night()
 def poison_record(stage, group="billing", topic="orders", at=41, **settings):
-    """The consumer ends on a record that is no JSON, and is restarted."""
+    """The consumer ends on a record that is no JSON, and is restarted. Each run first works on the
+    records of another partition."""
     stage.lnc("topic", "create", topic, "--partitions", "3")
     stage.write(topic, [POISON if number == at else order(number) for number in range(500)], 2)
-    running = []
+    producer, running = stage.producer("checkout"), []
     stage.callback(lambda: running and running.pop().close())
 
     def step():
+        producer.produce(topic, order(0), partition=0)
+        producer.poll(0)
         if not running:
             running.append(stage.consumer(group, topic, enable_auto_offset_store=False, **settings))
         try:
-            for message in running[0].consume(500, 0.5):
+            for message in sorted(running[0].consume(1000, 1), key=lambda each: each.partition()):
                 if not message.error():
                     json.loads(message.value())
                     running[0].store_offsets(message)
@@ -151,7 +154,59 @@ def poison_record(stage, group="billing", topic="orders", at=41, **settings):
 
     stage.repeat(step, 1)
     return Night("group_stuck", f"stuck on record {at} of {topic}/2",
-                 f"-t {topic} --partition 2 --record {at}", {"topics": topic, "groups": group}, stage.paste)
+                 f"-t {topic} --partition 2 --record {at}", {"topics": topic, "groups": group}, stage.paste,
+                 notice_s=60)
+
+
+@night()
+def database_down(stage):
+    """The consumer ends on every record, although all are good. Only one partition has any."""
+    stage.lnc("topic", "create", "invoices")
+    stage.keep_writing("invoices")
+    with contextlib.closing(stage.consumer("invoicing", "invoices")) as consumer:
+        consumer.commit(consumer.consume(10, 60)[-1], asynchronous=False)
+
+    def run_once():
+        with contextlib.closing(stage.consumer("invoicing", "invoices", enable_auto_commit=False)) as failing:
+            failing.consume(1, 30)
+
+    stage.repeat(run_once, 1)
+    return Night("group_stuck", "Its consumers have ended", "group describe invoicing",
+                 {"topics": "invoices", "groups": "invoicing"}, wrong=("group skip",), notice_s=60)
+
+
+@night()
+def unread_new_partitions(stage):
+    """The job assigns itself the partitions that exist at its start."""
+    stage.lnc("topic", "create", "rides")
+    stage.keep_writing("rides", topic_metadata_refresh_interval_ms=1000)
+    consumer = stage.consumer("pricing", "rides", auto_commit_interval_ms=1000)
+    consumer.unsubscribe()
+    consumer.assign([kafka().TopicPartition("rides", 0)])
+    stage.callback(consumer.close)
+    stage.repeat(lambda: consumer.consume(500, 0.01), 0.5)
+    wait_for(lambda: any(each["name"] == "pricing" and each["status"] == "idle"
+                         for each in stage.api.get("groups")["groups"]),
+             what="the coordinator has looked at the group", every=1)
+    time.sleep(1)  # The look writes what it has seen.
+    stage.lnc("topic", "set", "rides", "--partitions", "2")
+    return Night("group_stuck", "No member has committed record 0 of rides/1", "group describe pricing",
+                 {"topics": "rides", "groups": "pricing"}, notice_s=90)
+
+
+@night()
+def shared_group_id(stage):
+    """A second service joins with the same group id and another topic. The first stops reading."""
+    for topic in ("signups", "logins"):
+        stage.lnc("topic", "create", topic)
+        stage.keep_writing(topic)
+    first = stage.consumer("accounts", "signups", client_id="welcome")
+    stage.callback(first.close)
+    first.commit(first.consume(10, 60)[-1], asynchronous=False)
+    stage.keep_reading("accounts", "logins", client_id="audit")
+    stage.repeat(lambda: (first.pause(first.assignment()), first.poll(0)), 0.5)
+    return Night("group_stuck", "subscribe to different topics", "group describe accounts",
+                 {"topics": "signups", "groups": "accounts"}, notice_s=90)
 
 
 @night(traced=True)
@@ -252,12 +307,16 @@ def open_transaction(stage):
     stage.keep_reading("ledger", "payments")
     producer = stage.producer("pay", transactional_id="pay-1", transaction_timeout_ms=900_000)
     producer.init_transactions(60)
-    producer.begin_transaction()
-    producer.produce("payments", order(1))
-    producer.flush(60)
+    for commits in (True, False):
+        producer.begin_transaction()
+        producer.produce("payments", order(1))
+        producer.flush(60)
+        if commits:
+            producer.commit_transaction(60)
     stage.keep_writing("payments")
     return Night("transaction_open", "pay-1 is still open", "transaction abort pay-1",
-                 {"topics": "payments", "groups": "ledger", "clients": "ledger-1"}, stage.paste)
+                 {"topics": "payments", "groups": "ledger", "clients": "ledger-1"}, stage.paste,
+                 notice_s=60)
 
 
 @night()
@@ -451,11 +510,16 @@ def unseen_topic(stage):
     def grant(command):
         stage.paste(command)
         stage.keep_writing("refunds", "refunder", **login)
+        next_right = "acl add User:invoices write topic refunds"
+        stage.paste(wait_for(lambda: [each["command"] for problem in stage.api.get("now")["problems"]
+                                      for each in problem["commands"] if next_right in each["command"]],
+                             what="health names the next denial", every=1)[0])
+        stage.keep_writing("refunds", "refunder", **login)
         stage.lnc("consume", "-t", "refunds", "--offset", "earliest", "--count", "1")
 
     return Night("client_denied", "denied access to topic refunds",
-                 "acl add User:invoices write topic refunds", {"clients": "refunder"}, grant,
-                 wrong=("describe topic refunds",), end_s=60)
+                 "acl add User:invoices describe topic refunds", {"clients": "refunder"}, grant,
+                 wrong=("write topic refunds", "read topic refunds"), end_s=60)
 
 
 @night(auth=True)

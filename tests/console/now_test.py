@@ -2,10 +2,11 @@
 
     now_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import contextlib
 import time
 
 from tests.console import api, nights
-from tests.console.stage import Stage, order
+from tests.console.stage import Stage, kafka, order
 from tests.system.lib import harness
 from tests.system.lib.waiting import wait_for
 
@@ -51,7 +52,7 @@ class Applications(Incidents):
             incidents.append(nights.poison_record(stage, "-it's <new>", "fresh", 0, group_protocol="consumer"))
             commands = [self.named(stage, each) for each in incidents]
             self.assertNotIn("calm", str([each for each in stage.api.get("now")["problems"]
-                                          if each["kind"] != "slow_acks"]))
+                                          if each["kind"] != "slow_acks" and each["severity"] != "advice"]))
             self.check_tool(stage)
             self.check_list(stage.api)
             self.check_details(stage)
@@ -82,7 +83,8 @@ class Applications(Incidents):
         text = stage.lnc("cluster", "health")
         self.assertTrue(text.text.startswith("healthy: "), text)
         self.assertNotIn("mailer", text.text)
-        self.assertIn("lnc group skip billing -t orders --partition 2 --record 41", text.errors)
+        self.assertIn("lnc group skip billing -t orders --partition 2 --record 41 --kick "
+                      "--copy-to orders-skipped", text.errors)
         self.assertNotIn("group skip mailer", text.errors)  # Nothing shows that its record is bad.
 
     def check_list(self, console):
@@ -143,11 +145,17 @@ class ManyGroups(harness.Test):
     def test_a_flood_of_stopped_groups_is_shortened_and_says_so(self):
         with Stage(1) as stage:
             stage.lnc("topic", "create", "orders")
-            for number in range(60):
-                stage.lnc("group", "reset", f"g{number}", "-t", "orders", "--to", "earliest", "--create")
             stage.write("orders", [order(0)])
+            # Each group shows that it commits regularly before it stops.
+            for offset, lag in ((0, 1), (1, 0)):
+                for number in range(60):
+                    with contextlib.closing(kafka().Consumer(stage.settings | {"group.id": f"g{number}"})) as job:
+                        job.commit(offsets=[kafka().TopicPartition("orders", 0, offset)], asynchronous=False)
+                wait_for(lambda: [each["lag_records"] for each in stage.api.get("groups")["groups"]],
+                         equals=[lag] * 60, every=1)
+            stage.keep_writing("orders")
             wait_for(lambda: stage.api.get("now")["sentence"],
-                     lambda sentence: "and at least" in sentence, every=1)
+                     lambda sentence: "and at least 49" in sentence, every=1)
             said = stage.lnc("cluster", "health").errors
             self.assertEqual(said.count("Read the record:"), 5, said)
             self.assertIn("left out: see lnc group list", said)

@@ -31,7 +31,7 @@ class Stage(contextlib.ExitStack):
     """The nodes have small buffers, and otherwise default settings. With `auth`, the user `admin` may
     do everything, and `invoices` may read. With `small_disk`, node 1 has a disk of its own."""
 
-    def __init__(self, nodes, auth=False, tls=False, small_disk=False, traced=False, more=""):
+    def __init__(self, nodes, auth=False, tls=False, small_disk=False, traced=False, more="", env=None):
         super().__init__()
         self.root = harness.temp_dir()
         self.login, self.settings, self.environment = None, {"log_level": 0}, {}
@@ -39,7 +39,8 @@ class Stage(contextlib.ExitStack):
         try:
             kafka()
             # The disk of the machine may be fuller than disk.warn.
-            env = {} if small_disk else {"LANCE_DISK_WARN": "0.98", "LANCE_DISK_STOP_WRITES": "0.99"}
+            env = dict(env or {})
+            env |= {} if small_disk else {"LANCE_DISK_WARN": "0.98", "LANCE_DISK_STOP_WRITES": "0.99"}
             env |= {"LANCE_IO_BACKEND": "pwritev"} if traced else {}
             self.disk = small_disk and disk_full_test.mount_small_disk(self.root, self.callback)
             self.lance = brokers.Lance(

@@ -214,7 +214,7 @@ class Nights(browser.Test):
             if "groups" in night.hits:
                 self.visit("group", name=night.hits["groups"])
                 if name == "open_transaction":
-                    self.expect(night.command, within="table")
+                    self.expect("pay-1", within="table")
                 self.check(f"{name}-{nodes}-group")
             self.visit("clients")
             self.check(f"{name}-{nodes}-clients")

@@ -66,7 +66,10 @@ void show_warnings(context& shared, const diagnosis& seen) {
   std::vector<std::string> kinds;
   bool first = true;
   for (const auto& each : seen.problems) {
-    const bool printed = std::ranges::count(seen.findings, each.kind, &wire::finding::kind) > 0;
+    // The finding on an open transaction does not know whether it is overdue.
+    const bool printed =
+        std::ranges::count(seen.findings, each.kind, &wire::finding::kind) > 0 &&
+        (each.kind != "transaction_open" || each.severity == problem_severity::advice);
     if (each.severity == problem_severity::advice && !printed &&
         wire::problem_kind_of(each.kind).listed)
       shared.notice(each.title + ". " + each.cause + " " + each.remedy);
@@ -90,6 +93,10 @@ void show_warnings(context& shared, const diagnosis& seen) {
     }
     shared.notice(printable_in_line(each.title + ". " + each.cause + " " + each.remedy + " [" +
                                     each.id + "]"));
+    for (const auto& change : each.changes)
+      shared.notice(printable_in_line("  Changed at " + show_time(change.time_ms / 1000) + ": " +
+                                      change.text +
+                                      (change.by.empty() ? "" : " (by " + change.by + ")")));
     for (const auto& [label, command] : each.commands)
       shared.notice(printable_in_line("  " + label + ": " + command));
   }

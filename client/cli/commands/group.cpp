@@ -14,6 +14,7 @@
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/place_notice.hpp"
 #include "client/consumer/record_skip.hpp"
+#include "client/consumer/reset_undo.hpp"
 #include "runtime/clock.hpp"
 
 namespace lance::client::cli {
@@ -36,6 +37,7 @@ struct group_options {
   skip_request skip;
   bool create = false;
   bool dry_run = false;
+  bool undo = false;
   bool yes = false;
 };
 
@@ -144,7 +146,7 @@ exit_code carry_out_reset(context& shared, groups& coordinator, const group_opti
   const auto done =
       options.dry_run ? outcome<>{} : commit_moves(coordinator, options.name, plan.moves, made);
   for (const auto& each : std::span{plan.moves}.first(made))
-    shared.io.out.put(text_of_move(shared, options.topic, each));
+    shared.io.out.put(text_of_move(shared, each.from.topic, each));
   if (done)
     return exit_code::done;
   const auto end = shared.give_up(done.error());
@@ -152,7 +154,35 @@ exit_code carry_out_reset(context& shared, groups& coordinator, const group_opti
   return end;
 }
 
+exit_code undo_reset(context& shared, const group_options& options) {
+  const auto plan = plan_undo(shared.brief(), options.name);
+  if (!plan)
+    return shared.give_up(plan.error());
+  const auto& event = plan->event;
+  shared.notice(printable_in_line("at " + show_time(event.time_ms / 1000) + " the group " +
+                                  text_of(event) + (event.by.empty() ? "" : "; by " + event.by)));
+  for (const auto& each : plan->restored.notices)
+    shared.notice(each);
+  if (!plan->removed.empty())
+    shared.notice("the group had no offset in " + show_count(plan->removed.size(), "partition") +
+                  " before, so the undo deletes these offsets");
+  if (!blocking_members(plan->group, plan->restored.moves).empty()) {
+    if (!options.dry_run)
+      return shared.give_up(refuse(errc::invalid_request, running_group_text(plan->group)).value());
+    shared.notice(running_group_text(plan->group));
+  }
+  groups coordinator{shared.brief()};
+  if (!options.dry_run)
+    if (const auto done = coordinator.delete_offsets(options.name, plan->removed); !done)
+      return shared.give_up(done.error());
+  return carry_out_reset(shared, coordinator, options, plan->restored);
+}
+
 exit_code reset(context& shared, const group_options& options) {
+  if (options.undo)
+    return undo_reset(shared, options);
+  if (options.topic.empty())
+    return shared.wrong_usage("group reset: --topic is required");
   if (options.to.empty() && !options.shift)
     return shared.wrong_usage("group reset: --to or --shift is required");
   if (const auto logs = admin{shared.brief()}.partitions(options.topic); !logs)
@@ -291,7 +321,7 @@ void add_reset(CLI::App& group, context& shared) {
   auto* moved =
       group.add_subcommand("reset", "reset a group's committed offsets (stop its members first)");
   auto options = add_deed(*moved, shared, reset);
-  add_topic_option(*moved, options->topic);
+  add_topic_option(*moved, options->topic)->required(false);
   moved
       ->add_option("--to", options->to,
                    "new position: earliest, latest, record:N (Kafka's offset), byte:N, @TIME")
@@ -314,6 +344,10 @@ void add_reset(CLI::App& group, context& shared) {
       ->allow_extra_args(false);
   moved->add_flag("--dry-run", options->dry_run, "show the new offsets, but do not commit them");
   moved->add_flag("--create", options->create, "create the consumer group if it does not exist");
+  moved
+      ->add_flag("--undo", options->undo,
+                 "restore the offsets from before the group's last reset, expiry or deletion")
+      ->excludes("--topic", "--to", "--shift", "--partition", "--create");
 }
 
 void add_skip(CLI::App& group, context& shared) {

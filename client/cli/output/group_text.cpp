@@ -123,6 +123,12 @@ std::string line_of(const wire::group_gap& gap) {
          (gap.merged ? " of these, " : ", ") + printable_in_line(wire::text_of(gap));
 }
 
+std::string line_of(const wire::group_event& event) {
+  return "  " + show_time(event.time_ms / 1000) + "  " +
+         printable_in_line(text_of(event) + (event.by.empty() ? "" : "; by " + event.by) +
+                           (event.undo.empty() ? "" : "; to undo it: " + event.undo));
+}
+
 } // namespace
 
 std::string many_lines(const group_view& view, bool records_first) {
@@ -135,6 +141,7 @@ std::string many_lines(const group_view& view, bool records_first) {
     lines.add("strategy", group.strategy);
     lines.add("reset", group.reset);
   } else { // its members assign the partitions, and know where to begin
+    lines.add("type", "classic");
     lines.add("state", group.state);
     lines.add("protocol",
               group.protocol_type + (group.protocol.empty() ? "" : ", ") + group.protocol);
@@ -155,6 +162,10 @@ std::string many_lines(const group_view& view, bool records_first) {
                           " passed over, including any markers, aborted and compacted records");
   for (const auto& gap : group.gaps)
     lines.add_line(line_of(gap));
+  if (!group.events.empty())
+    lines.add("events", group.events.size());
+  for (const auto& event : group.events)
+    lines.add_line(line_of(event));
   if (group.partitions.empty())
     return lines.take();
   if (!records_first)

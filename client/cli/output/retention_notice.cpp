@@ -1,6 +1,7 @@
 #include "client/cli/output/retention_notice.hpp"
 
 #include "client/admin/admin.hpp"
+#include "client/admin/retention.hpp"
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/topic_text.hpp"
@@ -26,28 +27,6 @@ wire::pending_deletion whole_deletion(const context& shared, const wire::topic_i
 
 std::string set_topic_command(const std::string& topic, const std::string& options) {
   return runtime::lnc_command("topic set", topic, options);
-}
-
-std::string command_to_undo(const std::string& topic, const wire::topic_policy& before,
-                            const wire::topic_policy& changed, bool no_compact = false) {
-  std::string options;
-  const auto add = [&](const std::string& option) {
-    options.append(options.empty() ? "" : " ").append(option);
-  };
-  if (changed.max_age_secs)
-    add("--max-age " + show_seconds(before.max_age_secs.value_or(0)));
-  if (changed.max_bytes)
-    add("--max-bytes " + std::to_string(before.max_bytes.value_or(0)));
-  auto settings = changed.settings;
-  if (changed.max_bytes && wire::keeps_at_least(before.settings)) // A size alone ends the rule.
-    wire::set(settings, wire::retention_rule_setting, {});
-  for (const auto& each : settings)
-    add("--setting " +
-        runtime::shell_word(each.name + "=" +
-                            std::string{wire::value_of(before.settings, each.name)}));
-  if (no_compact)
-    add("--no-compact");
-  return set_topic_command(topic, options);
 }
 
 // A topic that gets cleanup.policy=compact back would be compacted, also if it never was before.

@@ -69,6 +69,11 @@ struct group_node final : journal_host, group_log_host {
   }
   std::vector<cluster::rebalance_cause> causes;
 
+  void event_recorded(const std::string&, const wire::group_event& event) override {
+    events.push_back(event);
+  }
+  std::vector<wire::group_event> events;
+
   void take_charge() {
     const term next{log.progress().current_term().value + 1};
     log.led(next, node_id{1});

@@ -17,22 +17,36 @@ struct progress_story {
     group.partitions[partition].committed = byte_offset{offset};
   }
   void rebalance(const char* cause) { group.recent.push_back({0, ++group.generation, cause, "m"}); }
+  void assign_itself() {
+    group.generation = 0;
+    leave();
+  }
+  void leave() {
+    group.members.clear();
+    for (auto& each : group.partitions)
+      each.owner = each.target = "";
+  }
   group_health pass(std::uint64_t seconds) {
     for (const auto end = now_s + seconds; now_s < end;) {
       now_s += 5;
       for (auto& each : group.recent)
         each.age_ms += 5'000;
       actors::lag_book::groups seen{{.view = {group, {}}, .members = group.members.size()}};
+      seen[0].habits = habits;
+      seen[0].first_widths = first_widths;
+      end_s = writes ? now_s : end_s;
       for (const auto& each : group.partitions) {
         const auto at = each.committed.value_or(byte_offset{}).value;
-        seen[0].view.lags.emplace_back(client::group_lag{.bytes = now_s - at,
-                                                         .records = now_s - at,
+        seen[0].view.lags.emplace_back(client::group_lag{.bytes = end_s - at,
+                                                         .records = end_s - at,
                                                          .age_ns = (now_s - at + late_s) * s_in_ns,
-                                                         .end = byte_offset{now_s},
+                                                         .end = byte_offset{end_s},
                                                          .next_record = record_number{at}});
       }
       seen[0].total = client::total_lag(seen[0].view);
-      progress.look(seen, now_s * 1000);
+      for (const auto& each : progress.look(seen, now_s * 1000))
+        habits = each.habits;
+      warned = warned || (is_problem(seen[0].symptoms.status) && !seen[0].symptoms.advice);
       last = seen[0].symptoms;
     }
     return last.status;
@@ -40,6 +54,11 @@ struct progress_story {
 
   std::uint64_t now_s = 1'000;
   std::uint64_t late_s = 0;
+  std::uint64_t end_s = now_s;
+  bool writes = true;
+  bool warned = false;
+  cluster::group_habits habits;
+  std::map<std::string, std::uint32_t> first_widths;
   wire::group_description group{
       .name = "g", .generation = 1, .members = {{.name = "m", .client = "app"}}};
   actors::lag_progress progress;
@@ -172,4 +191,101 @@ TEST_CASE("lag progress: a rolling restart is no storm of rebalances") {
     story.commit(story.now_s);
     CHECK(story.pass(5) == (restarts < 8 ? group_health::reading : group_health::unstable));
   }
+}
+
+TEST_CASE("lag progress: a wait harms only while more records arrive") {
+  progress_story story;
+  story.commit(story.now_s - 1); // The client commits the last offset instead of the next.
+  story.writes = false;
+  CHECK(story.pass(600) == group_health::stuck);
+  CHECK_FALSE(story.warned);
+  story.writes = true;
+  story.pass(30);
+  CHECK_FALSE(story.warned);
+  story.pass(15);
+  CHECK(story.warned);
+}
+
+TEST_CASE("lag progress: the next coordinator knows the interval of a job's checkpoints") {
+  progress_story story;
+  story.assign_itself();
+  for (int checkpoint = 0; checkpoint < 6; ++checkpoint) {
+    story.pass(300);
+    story.commit(story.now_s);
+    if (checkpoint == 3)
+      story.progress = {};
+  }
+  CHECK_FALSE(story.warned);
+  CHECK(story.pass(480) == group_health::stopped);
+  CHECK(story.warned);
+  CHECK(story.last.usual_ms == 300'000);
+}
+
+TEST_CASE("lag progress: a fixed delay is no harm, and a growing one is") {
+  progress_story story;
+  story.group.partitions[0].committed.reset();
+  story.pass(60);
+  for (int look = 0; look < 100; ++look) {
+    story.commit(story.now_s - 60);
+    story.pass(5);
+  }
+  CHECK(story.last.status == group_health::lagging);
+  CHECK_FALSE(story.warned);
+  const auto slowed_at = story.now_s - 60;
+  for (std::uint64_t look = 0; look < 12; ++look) {
+    story.commit(slowed_at + look);
+    story.pass(5);
+  }
+  CHECK(story.warned);
+}
+
+TEST_CASE("lag progress: one look with a tool is no service that has stopped") {
+  const std::uint64_t seconds = GENERATE(5U, 20U);
+  progress_story story;
+  story.group.generation = 0;
+  story.rebalance("member_joined");
+  story.pass(seconds);
+  story.commit(story.now_s);
+  story.leave();
+  story.rebalance("member_left");
+  story.pass(20);
+  story.group.recent.clear(); // The coordinator changes.
+  story.progress = {};
+  CHECK(story.pass(600) == group_health::stopped);
+  CHECK(story.warned == (seconds == 20));
+}
+
+TEST_CASE("lag progress: partitions without a commit count only in a topic that was read whole") {
+  progress_story story{2};
+  auto& second = story.group.partitions[1];
+  second.committed.reset();
+  const bool is_added = GENERATE(true, false);
+  SECTION("the job assigns itself") {
+    story.assign_itself();
+    story.first_widths["orders"] = is_added ? 1 : 2;
+  }
+  SECTION("the member may have paused its changelog") {
+    second.topic = is_added ? "orders" : "changelog";
+  }
+  for (int look = 0; look < 20; ++look) {
+    story.commit(story.now_s);
+    story.pass(5);
+  }
+  CHECK(story.warned == is_added);
+  CHECK((story.last.status == group_health::stuck) == is_added);
+}
+
+TEST_CASE("lag progress: a record is suspect only while other partitions advance") {
+  const auto [partitions, others_advance] =
+      GENERATE(std::pair{1U, false}, std::pair{2U, false}, std::pair{2U, true});
+  progress_story story{partitions};
+  for (int attempt = 0; attempt < 6; ++attempt) {
+    story.rebalance("member_joined");
+    if (others_advance)
+      story.commit(story.now_s, 1);
+    story.rebalance("member_left");
+    story.pass(5);
+  }
+  CHECK(story.warned);
+  CHECK(story.last.stuck.at(0).suspect == others_advance);
 }

@@ -16,25 +16,10 @@ struct day_of_history {
     kept.age();
   }
   void note(std::string_view words) { kept.note({.text = "Node 1" + std::string{words}}); }
-  /// Both nodes take samples. The leader's have the topic in every `every`-th sample, or never.
-  void record(std::uint64_t minutes, std::uint64_t every, node_id leader = node_id{1}) {
-    for (std::uint64_t step = 0; step < 6 * minutes; ++step) {
-      pass_seconds(10);
-      for (const auto node : nodes) {
-        history::span taken{kept.now_ms() - history::sample_step_ms, kept.now_ms()};
-        if (node == leader && every > 0 && step % every == 0)
-          taken.points.push_back(history::point_of(7, 20, 2'000));
-        kept.add({{{node, history::subject::topics, taken}}});
-      }
-    }
-  }
   [[nodiscard]] std::string unsteady() const {
     std::vector<wire::warning> found;
     kept.read([&](const auto& all) { find_unsteady_nodes(all, nodes, kept.now_ms(), found); });
     return found.empty() ? "" : found.front().kind + ": " + found.front().cause;
-  }
-  [[nodiscard]] bool writing_ended() const {
-    return !kept.read([&](const auto& all) { return find_ended_writing(all, nodes); }).empty();
   }
 
   runtime::manual_clock clock;
@@ -78,48 +63,6 @@ TEST_CASE_METHOD(day_of_history, "patterns: three long intervals between ticks a
   pass_seconds(5);
   watch.tick(leader_map{}, {});
   CHECK_THAT(unsteady(), Catch::StartsWith("node_freezes"));
-}
-
-TEST_CASE_METHOD(day_of_history, "patterns: writers are gone after an hour of steady writing") {
-  record(40, 1);
-  record(1, 0); // The leader changes, and the producers pause.
-  record(40, 1, node_id{2});
-  record(2, 0);
-  CHECK_FALSE(writing_ended());
-  record(2, 0);
-  for (int look = 0; look < 14; ++look) { // The samples are merged meanwhile.
-    REQUIRE(writing_ended());
-    record(5, 0);
-  }
-  record(1, 1);
-  CHECK_FALSE(writing_ended());
-}
-
-TEST_CASE_METHOD(day_of_history, "patterns: jobs that end or pause are no lost writers") {
-  SECTION("a job of 45 minutes") {
-    record(45, 1);
-  }
-  SECTION("a job that writes every four minutes") {
-    record(80, 24);
-  }
-  SECTION("the second run of a long job") {
-    record(70, 1);
-    record(120, 0);
-    record(70, 1);
-  }
-  for (int look = 0; look < 10; ++look) {
-    record(1, 0);
-    REQUIRE_FALSE(writing_ended());
-  }
-}
-
-TEST_CASE_METHOD(day_of_history, "patterns: a node without samples may have got the records") {
-  record(70, 1);
-  nodes.pop_back();
-  record(10, 0);
-  CHECK(writing_ended());
-  nodes.emplace_back(std::uint16_t{2});
-  CHECK_FALSE(writing_ended());
 }
 
 TEST_CASE_METHOD(day_of_history,

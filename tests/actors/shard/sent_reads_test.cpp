@@ -15,12 +15,26 @@ TEST_CASE("gaps: a reader has one range until it jumps") {
   sent_reads sent;
   sent.lead(3);
   sent.note(sent_to_ann, 5, 10);
-  sent.note(sent_to_ann, 8, 20);
+  sent.note(sent_to_ann, 10, 20);
+  sent.note(sent_to_ann, 5, 8);
   sent.note(sent_to_ann, 20, 20);
   sent.note(sent_to_ann, 30, 40);
   CHECK(sent.at(0) == sent_range{sent_to_ann, 5, 20});
   CHECK(sent.at(1) == sent_range{sent_to_ann, 30, 40});
   CHECK(sent.at(2) == sent_range{.first = 3, .end = 3});
+}
+
+TEST_CASE("gaps: a second consumer with the same tag has a range from where it began") {
+  sent_reads sent;
+  sent.note(sent_to_ann, 0, 30);
+  for (std::uint64_t first = 30; first < 60; first += 10)
+    for (int consumer = 0; consumer < 2; ++consumer)
+      sent.note(sent_to_ann, first, first + 10);
+  CHECK(sent.at(0) == sent_range{sent_to_ann, 0, 60});
+  CHECK(sent.at(1) == sent_range{sent_to_ann, 30, 60});
+  for (std::uint64_t first = 1; first < 20; ++first) // A consumer fetches again after each pause.
+    sent.note(sent_to_ann, first, 60);
+  CHECK(sent.at(4) == sent_range{});
 }
 
 TEST_CASE("gaps: a reader that asks for a deleted record has dropped what it got from there on") {

@@ -37,6 +37,23 @@ TEST_CASE("transaction watch: a transaction is stuck by the time since its decis
   CHECK(held_at(5).id == "older"); // The producer has begun its next transaction.
 }
 
+TEST_CASE("transaction watch: ids that differ in their numbers share their longest commit") {
+  runtime::metric_set metrics;
+  transaction_watch watch;
+  const auto usual_ms = [&] {
+    watch.note("sink-0-43", false, 20'000);
+    watch.note("other", false, 20'000);
+    watch.publish(metrics);
+    REQUIRE(watch.habits().size() == 1);
+    return watch.habits().front().usual_ms;
+  };
+  watch.note_commit("sink-0-41", 60'000, 100'000);
+  watch.note_commit("sink-1-42", 500, 200'000);
+  CHECK(usual_ms() == 60'000);
+  watch.note_commit("sink-1-42", 500, 100'000 + 7 * 3'600'000);
+  CHECK(usual_ms() == 500);
+}
+
 TEST_CASE("health: a finding has a transactional id only for a client that may see it") {
   cluster::health_facts facts;
   facts.status.standalone = facts.status.quorum_available = true;
@@ -52,7 +69,7 @@ TEST_CASE("health: a finding has a transactional id only for a client that may s
   CHECK(findings[0].count == 3);
   CHECK_THAT(wire::encode(findings), !Catch::Contains("secret"));
   CHECK_THAT(findings[1].problem, Catch::EndsWith("open for 30 s"));
-  CHECK_THAT(findings[1].remedy, Catch::EndsWith(R"(lnc transaction abort -- '-it'\''s')"));
+  CHECK_THAT(findings[1].remedy, !Catch::Contains("abort"));
 }
 
 } // namespace lance::actors

@@ -9,13 +9,29 @@ using namespace lance;
 TEST_CASE("problems: a group is held only by a transaction that began before it stopped") {
   wire::group_symptoms group{
       .name = "-a b", .status = wire::group_health::stuck, .stuck = {{"orders", 2, 41, 60'000}}};
-  group.stuck[0].failed_attempts = 2;
+  group.stuck[0].suspect = true;
   std::vector<wire::transaction_info> open{{.id = "pay", .age_ms = 20'000, .groups = {"-a b"}}};
   CHECK(client::group_problem(group, open, 100'000)->commands.at(1).command ==
-        "lnc group skip -t orders --partition 2 --record 41 --kick -- '-a b'");
+        "lnc group skip -t orders --partition 2 --record 41 --kick --copy-to orders-skipped -- '-a "
+        "b'");
   open[0].age_ms = 62'000;
-  CHECK(client::group_problem(group, open, 100'000)->commands.at(0).command ==
-        "lnc transaction abort pay");
+  CHECK(client::group_problem(group, open, 100'000)->kind == "group_held");
+}
+
+TEST_CASE("problems: a transaction warns when it is overdue, and is aborted only if silent") {
+  const auto verdict = [](std::uint64_t age_s, std::optional<std::uint64_t> usual_ms,
+                          std::optional<std::uint64_t> silent_ms) {
+    const auto found = client::transaction_problem({.id = "pay", .age_ms = age_s * 1000}, 1'000'000,
+                                                   usual_ms, silent_ms);
+    return std::string{wire::to_text(found.severity)} +
+           (found.commands.back().command == "lnc transaction abort pay" ? ", abort" : "");
+  };
+  CHECK(verdict(50, 30'000, 50'000) == "advice");
+  CHECK(verdict(61, 30'000, 1'000) == "warning");
+  CHECK(verdict(61, 30'000, 60'000) == "warning, abort");
+  CHECK(verdict(600, {}, 1'000) == "advice"); // The first checkpoint is still to come.
+  CHECK(verdict(600, {}, {}) == "warning");
+  CHECK(verdict(71, {}, 70'000) == "warning, abort");
 }
 
 TEST_CASE("problems: no command is proposed for a name that a terminal would obey") {

@@ -23,17 +23,17 @@ std::string advice_on(const wire::group_symptoms& group) {
 
 } // namespace
 
-TEST_CASE("remedies: a record is skipped only after two consumers have failed on it") {
+TEST_CASE("remedies: only a suspect record is skipped, and with a copy") {
   wire::group_symptoms group{
       .name = "g", .status = wire::group_health::stopped, .stuck = {{"orders", 2, 41, 60'000}}};
   CHECK_THAT(advice_on(group), !Contains("group skip") && !Contains("group delete"));
   group.lag_ms = 2 * std::uint64_t{86'400'000};
   CHECK_THAT(advice_on(group), Contains("no longer needed: lnc group delete g"));
   group.status = wire::group_health::stuck;
-  group.stuck[0].failed_attempts = 1;
+  group.stuck[0].failed_attempts = 5;
   CHECK_THAT(advice_on(group), !Contains("group skip") && Contains("record:41"));
-  group.stuck[0].failed_attempts = 2;
-  CHECK_THAT(advice_on(group), Contains("group skip"));
+  group.stuck[0].suspect = true;
+  CHECK_THAT(advice_on(group), Contains("group skip") && Contains("--copy-to orders-skipped"));
 }
 
 TEST_CASE("remedies: partitions are added only for even lag and keys that would spread") {
@@ -68,7 +68,7 @@ TEST_CASE("remedies: partitions are added only for even lag and keys that would 
   CHECK_THAT(advice_on(group), !Contains("--partitions"));
 }
 
-TEST_CASE("remedies: a client that may not describe gets the right for its work") {
+TEST_CASE("remedies: a grant has only the right that was denied") {
   const auto first_command = [](const char* request, const char* resource) {
     const wire::client_report report{
         .clients = {
@@ -76,12 +76,10 @@ TEST_CASE("remedies: a client that may not describe gets the right for its work"
              .last_error = {"TOPIC_AUTHORIZATION_FAILED", request, resource, "x", "describe"}}}};
     return client::client_problems(report, false).at(0).commands.at(0).command;
   };
-  CHECK(first_command("Metadata", "topic") == "lnc acl add User:a write topic x");
-  CHECK(first_command("ListOffsets", "topic") == "lnc acl add User:a read topic x");
-  CHECK(first_command("FindCoordinator", "group") == "lnc acl add User:a read group x");
-  CHECK(first_command("DescribeGroups", "group") == "lnc acl add User:a describe group x");
+  CHECK(first_command("Metadata", "topic") == "lnc acl add User:a describe topic x");
+  CHECK(first_command("FindCoordinator", "group") == "lnc acl add User:a describe group x");
   CHECK(first_command("FindCoordinator", "transactional-id") ==
-        "lnc acl add User:a write transactional-id x");
+        "lnc acl add User:a describe transactional-id x");
 }
 
 TEST_CASE("remedies: a denial by an ACL proposes to delete the ACLs that apply, and no grant") {

@@ -371,8 +371,10 @@ class Operating(Tools):
         self.assertGreaterEqual(self.total("lance_transaction_oldest_age_seconds"), 10)
         self.assertEqual(self.consumed("t"), [])
 
-        report = harness.lnc("cluster", "health", server=self.broker.servers).text
-        self.lnc(*shlex.split(report.split("or run: lnc ")[1].splitlines()[0]))
+        # The producer has no earlier commit, so its silence has to last for 70 s.
+        report = wait_for(lambda: harness.lnc("cluster", "health", server=self.broker.servers).errors,
+                          lambda text: "discarded): lnc " in text, seconds=HANG_SECONDS + 70, every=2)
+        self.lnc(*shlex.split(report.split("discarded): lnc ")[1].splitlines()[0]))
         wait_for(lambda: self.consumed("t"), equals=[(1, "behind")], seconds=HANG_SECONDS)
         self.assertEqual(gone.commit(), PRODUCER_FENCED)
         wait_for(lambda: self.findings("transaction_open"), equals=[], seconds=HANG_SECONDS)

@@ -696,5 +696,44 @@ class TopicDefaults(harness.Test):
         self.assertEqual((self.retention("released"), self.retention("unfinished")), (5000, 4000))
 
 
+@unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")
+class GroupEvents(harness.Test):
+    def start(self, binary):
+        if self.node.running():
+            end(self.node, kill=False)
+        self.node.binary = binary
+        self.node.start()
+
+    def reset(self, *words):
+        return self.node.lnc("group", "reset", "billing", *words)
+
+    def offset(self, lnc):
+        told = harness.run(lnc, "--server", self.node.server, "--json", "group", "describe", "billing")
+        return told.json_lines()[0]["partitions"][0]["committed_record"]
+
+    def test_a_reset_can_be_undone_after_the_finish(self):
+        if released_level() not in range(KAFKA_LEVEL, 6):
+            self.skipTest("the released version has no record numbers in resets, or has events too")
+        old, new = released("lance"), harness.program("lance")
+        self.node = harness.Broker()
+        self.addCleanup(self.node.kill)
+        self.start(old)
+        self.node.lnc("topic", "create", "orders")
+        self.node.lnc("produce", "-t", "orders", stdin=b"a\n" * 30)
+        self.reset("-t", "orders", "--to", "record:20", "--create")
+        self.start(new)
+        self.reset("-t", "orders", "--to", "record:10")
+        self.assertIn("lnc cluster upgrade --finish", self.reset("--undo").errors)
+        self.start(old)
+        self.assertEqual(self.offset(released("lnc")), 10)
+
+        self.start(new)
+        self.assertEqual(self.node.lnc("cluster", "upgrade", "--finish").code, 0)
+        self.start(new)
+        self.reset("-t", "orders", "--to", "record:5")
+        self.assertEqual(self.reset("--undo").code, 0)
+        self.assertEqual(self.offset(released("lnc")), 10)
+
+
 if __name__ == "__main__":
     harness.main()

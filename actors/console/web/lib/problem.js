@@ -25,6 +25,7 @@ import {
  * @typedef {{kind: string, severity: string, title: string, cause: string, remedy: string,
  *   commands: {label: string, command: string}[], since_ms: number | null, nodes: number[],
  *   topics: Names, groups: Names, clients: Names, id?: string,
+ *   changes?: {time_ms: number, text: string, by: string}[],
  *   acknowledged?: {by: string, time_ms: number, until_ms: number, note: string} | null}} Problem
  */
 
@@ -34,6 +35,16 @@ const TONES = { critical: "bad", warning: "warn" };
 /** @param {Names} hit @param {(name: string) => Child} linkTo */
 function affected({ names, total }, linkTo) {
   return total > 0 && listed(names.map(linkTo), total);
+}
+
+/** @param {Problem} problem */
+function changesBefore({ changes = [] }) {
+  return (
+    changes.length > 0 &&
+    changes.map(({ time_ms, text, by }) =>
+      h("div", {}, `${moment(time_ms)}: `, prose(text), by && [", by ", h("bdi", {}, by)]),
+    )
+  );
 }
 
 /** @param {number} sinceMs @param {number} nowMs */
@@ -128,6 +139,7 @@ export function problemCard(problem, nowMs, acknowledgeable = false) {
           Topics: affected(problem.topics, topicLink),
           Groups: affected(problem.groups, groupLink),
           Clients: affected(problem.clients, clientLink),
+          "Changed before": changesBefore(problem),
         }),
       ),
     ),

@@ -11,13 +11,15 @@ import { setParams } from "../lib/route.js";
 
 /**
  * @typedef {{id: number, sampled_ms: number, disk: {total_bytes: number, used_bytes: Samples,
- *   full_ms: number | null, topic: string | null, topic_bytes_per_s: number | null}}} NodeHistory
+ *   full_ms: number | null, growth_bytes_per_s: number | null, topic: string | null,
+ *   topic_bytes_per_s: number | null}}} NodeHistory
  * @typedef {Steps & {records_per_s: Samples, bytes_per_s: Samples, read_bytes_per_s: Samples,
  *   latency: {stage: string, p50_us: Samples, p99_us: Samples}[], nodes: NodeHistory[],
  *   notice: string | null}} ClusterHistory
  */
 
-const SOON_MS = 3 * 86_400_000;
+/** Health warns as early. */
+const SOON_MS = 15 * 60_000;
 
 /** @param {Samples} samples @param {number} divisor */
 const divided = (samples, divisor) =>
@@ -54,7 +56,9 @@ function forecast(nodes) {
   const fullAt = (/** @type {NodeHistory} */ node) => node.disk.full_ms ?? Number.MAX_VALUE;
   const [first] = [...nodes].sort((one, other) => fullAt(one) - fullAt(other));
   if (!first) return null;
-  const { full_ms, topic, topic_bytes_per_s } = first.disk;
+  const { full_ms, topic, topic_bytes_per_s, growth_bytes_per_s } = first.disk;
+  // A topic with a tenth of the growth is not what fills the disk.
+  const isMinor = full_ms !== null && 10 * (topic_bytes_per_s ?? 0) < (growth_bytes_per_s ?? 0);
   const left = fullAt(first) - first.sampled_ms;
   const when = left > 0 ? `will be full on ${day(full_ms)}, in ${age(left)}` : "is full";
   return h(
@@ -63,7 +67,9 @@ function forecast(nodes) {
     full_ms === null
       ? "No disk is filling up."
       : h(left < SOON_MS ? "strong.toned.warn" : "strong", {}, `Node ${first.id} ${when}.`),
-    topic && [" Topic ", topicLink(topic), ` grows most, by ${byteRate(topic_bytes_per_s)}.`],
+    isMinor
+      ? " No single topic explains its growth."
+      : topic && [" Topic ", topicLink(topic), ` grows most, by ${byteRate(topic_bytes_per_s)}.`],
   );
 }
 

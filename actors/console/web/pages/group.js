@@ -5,6 +5,7 @@
 /** @import {Problem} from "../lib/problem.js" */
 /** @import {Params} from "../lib/route.js" */
 /** @import {Column} from "../lib/table.js" */
+/** @import {GroupEvent} from "./group_events.js" */
 /** @import {Gap} from "./group_gaps.js" */
 /** @import {GroupSummary} from "./groups.js" */
 import { changeButton } from "../lib/change_dialog.js";
@@ -15,7 +16,6 @@ import { pollHistory, rangeSwitch, timesOf } from "../lib/history.js";
 import {
   badge,
   clientLink,
-  command,
   empty,
   figures,
   heading,
@@ -31,6 +31,7 @@ import { plot } from "../lib/plot.js";
 import { poll } from "../lib/poll.js";
 import { problemCard, since } from "../lib/problem.js";
 import { pager, paging, table } from "../lib/table.js";
+import { eventSection } from "./group_events.js";
 import { gapSection } from "./group_gaps.js";
 import { statusBadge } from "./groups.js";
 import { isSuspect, nameOf, stuckCard } from "./stuck_card.js";
@@ -42,14 +43,14 @@ import { isSuspect, nameOf, stuckCard } from "./stuck_card.js";
  * @typedef {Partition & {member: string, committed: boolean, next_record: Integer | null,
  *   lag_records: Integer | null, lag_bytes: Integer | null, lag_seconds: number | null}} Progress
  * @typedef {Partition & {record: Integer, since_ms: number, member: string, client_id: string,
- *   host: string, departures: number, failed_attempts?: number}} Stuck
+ *   host: string, departures: number, suspect?: boolean}} Stuck
  * @typedef {{id: string, state: string, since_ms: number, timeout_ms: number, partitions: string[],
- *   holds_offsets: boolean, command: string}} Transaction
+ *   holds_offsets: boolean}} Transaction
  * @typedef {GroupSummary & {coordinator: number | null, generation: number, rebalancing: boolean,
  *   assignor: string, members: Member[], total_partitions: number, partitions: Progress[],
  *   stuck: Stuck[], rebalances: {time_ms: number, generation: number, text: string}[],
  *   transactions: Transaction[], problems: Problem[], notices: string[], gaps?: Gap[],
- *   outliers: Record<string, number>}} Group
+ *   events?: GroupEvent[], outliers: Record<string, number>}} Group
  */
 
 /** @param {string} name */
@@ -90,7 +91,6 @@ function transactionTable(transactions) {
       (each) =>
         listed([...each.partitions, ...(each.holds_offsets ? ["the group's offsets"] : [])]),
     ],
-    ["Command", (each) => command(each.command)],
   ]);
 }
 
@@ -207,6 +207,7 @@ function details(group, params) {
       pager(group.total_partitions),
     ]),
     gapSection(group),
+    eventSection(group),
     section("Members", members.length ? memberTable(members) : empty("No members")),
     section(
       "Rebalances",

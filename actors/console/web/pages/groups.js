@@ -22,7 +22,7 @@ import { filter, pager, paging, table } from "../lib/table.js";
 /**
  * @typedef {{name: string, protocol: string, status: string, since_ms: number | null,
  *   topics: string[], lag_records: Integer | null, lag_seconds: number | null,
- *   missed_records?: Integer}} GroupSummary
+ *   missed_records?: Integer, advice?: boolean}} GroupSummary
  * @typedef {GroupSummary & {members: number}} Row
  * @typedef {{total: number, notices: string[], groups: Row[], outliers: Record<string, number>}}
  *   Groups
@@ -33,11 +33,12 @@ const LISTED_TOPICS = 3;
 const TONES = { stuck: "bad", unstable: "warn", lagging: "warn", stopped: "warn", reading: "good" };
 
 /**
- * A group that reads is not green while it has a problem, or after it has passed over records.
+ * A group that reads is not green while it has a problem, or after it has passed over records. A
+ * status has no colour unless the coordinator sees harm.
  * @param {GroupSummary & {problems?: unknown[]}} group
  */
-export function statusBadge({ status, problems, missed_records }) {
-  const doubtful = status === "reading" && (problems?.length || missed_records);
+export function statusBadge({ status, problems, missed_records, advice }) {
+  const doubtful = advice || (status === "reading" && (problems?.length || missed_records));
   return badge((!doubtful && TONES[status]) || "plain", status);
 }
 

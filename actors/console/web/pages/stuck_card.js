@@ -12,8 +12,8 @@ import { setParams } from "../lib/route.js";
 
 export const nameOf = (/** @type {Partition} */ each) => `${each.topic}/${each.partition}`;
 
-/** A record is suspected only after two consumers have started on it and ended without a commit. */
-export const isSuspect = (/** @type {Stuck} */ stuck) => (stuck.failed_attempts ?? 0) >= 2;
+/** Consumers keep failing on a suspect record, while the group commits in other partitions. */
+export const isSuspect = (/** @type {Stuck} */ stuck) => Boolean(stuck.suspect);
 
 /**
  * Says what the group's protocol allows.
@@ -51,7 +51,7 @@ export function stuckCard(group, chosen) {
   const names = Object.fromEntries(group.stuck.map((each) => [nameOf(each), nameOf(each)]));
   const [tone, verb] = group.status === "stuck" ? ["bad", "Stuck on"] : ["warn", "Stopped before"];
   return h(
-    `article.card.problem.${tone}`,
+    `article.card.problem.${group.advice ? "info" : tone}`,
     {},
     h(
       "div.stack.loose",

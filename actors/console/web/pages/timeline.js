@@ -1,4 +1,4 @@
-// The timeline lists what changed: settings, leaders, nodes, versions and clients.
+// The timeline lists what changed: settings, leaders, nodes, versions, clients and groups.
 
 /** @import {Params} from "../lib/route.js" */
 import { h } from "../lib/dom.js";
@@ -23,6 +23,7 @@ const KINDS = {
   node: "Nodes",
   version: "Versions",
   client: "Clients",
+  group: "Groups",
 };
 
 const keyOf = (/** @type {Entry} */ entry) => `${entry.time_ms} ${entry.text}`;
