@@ -207,12 +207,14 @@ outcome<move_state> state_of_drain(admin& server, node_id node, std::size_t at_f
   return move_state{at_first, at_first}; // it has been removed since
 }
 
-// Replicas of a drained node go to the others: where only one is left, it has the only ones. Best
-// effort: the node drains either way.
-void tell_of_last_disk(context& shared, admin& server, node_id drained) {
+// Warns of a single node at an offline node's address, and of a drain that leaves all replicas on
+// one node. Best effort: the node drains either way.
+void warn_of_drain(context& shared, admin& server, node_id drained) {
   const auto cluster = server.describe_cluster({});
   if (!cluster)
     return;
+  for (const auto& each : lone_nodes(shared.connection(), *cluster))
+    shared.complain(printable_in_line(each.problem + "; " + each.remedy));
   std::vector<node_id> left;
   for (const auto& each : cluster->nodes)
     if (each.id != drained &&
@@ -249,7 +251,7 @@ exit_code drain(context& shared, const cluster_options& options) {
   const auto name = "node " + std::to_string(options.node);
   auto done = server.drain_node({node, options.undo});
   if (done && !options.undo)
-    tell_of_last_disk(shared, server, node);
+    warn_of_drain(shared, server, node);
   if (done && options.wait && !options.undo) {
     const std::size_t at_first = done->replicas_left;
     // By then a partition that can go on without the node has another leader.

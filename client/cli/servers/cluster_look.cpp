@@ -10,6 +10,7 @@
 #include "client/cli/input/units.hpp"
 #include "client/cli/output/cluster_text.hpp"
 #include "cluster/health/judge.hpp"
+#include "cluster/health/wording.hpp"
 
 namespace lance::client::cli {
 
@@ -18,10 +19,38 @@ namespace {
 /// How long a look waits for a leader election. After it the status has no leader.
 constexpr std::chrono::milliseconds election_wait{3000};
 
-// --- what servers do not tell that do not judge -------------------------------------------------
-
 /// It is not waited long for a node that may be the one in trouble.
 constexpr std::chrono::milliseconds node_wait{1000};
+/// A frozen node accepts connections and never answers, which delays each look by this time.
+constexpr std::chrono::milliseconds offline_node_wait{500};
+
+connection_options only_to(connection_options servers, const endpoint& where,
+                           std::chrono::milliseconds limit) {
+  servers.servers = {where};
+  servers.cluster = nullptr; // else it begins with the server that answered last
+  return limited(std::move(servers), limit);
+}
+
+bool runs_alone(const connection_options& node) {
+  // A request would try a closed port again until its time has passed.
+  if (!node.dial(node.servers.front(), deadline::after(node.connect_timeout)))
+    return false;
+  const auto status = admin{node}.cluster_status();
+  return status && status->standalone;
+}
+
+// The other findings about such a node would propose to drain it, which hides the harm.
+void add_lone_nodes(cluster_picture& to, const connection_options& servers) {
+  for (auto& lone : lone_nodes(servers, *to.cluster)) {
+    std::erase_if(to.findings, [&](const wire::finding& each) {
+      return (each.kind == "node_offline" || each.kind == "node_drained") &&
+             each.nodes == lone.nodes;
+    });
+    to.findings.insert(to.findings.begin(), std::move(lone));
+  }
+}
+
+// --- what servers do not tell that do not judge -------------------------------------------------
 
 // The nodes that are read-only because their disks are full. Each is asked itself, all at once.
 std::vector<node_id> full_nodes(const connection_options& servers,
@@ -32,10 +61,7 @@ std::vector<node_id> full_nodes(const connection_options& servers,
     const auto where = parse_endpoint(node.client);
     if (node.id == asked.node || !node.connected || !where)
       continue;
-    auto direct = servers;
-    direct.servers = {*where};
-    direct.cluster = nullptr; // else it begins with the server that answered last
-    direct.connect_timeout = direct.request_timeout = std::min(direct.request_timeout, node_wait);
+    const auto direct = only_to(servers, *where, node_wait);
     answers.emplace_back(node.id, std::async(std::launch::async, [direct] {
                            const auto status = admin{direct}.cluster_status();
                            return status && status->disk_full;
@@ -102,6 +128,27 @@ void take_stops(cluster_picture& picture) {
 
 } // namespace
 
+std::vector<wire::finding> lone_nodes(const connection_options& servers,
+                                      const wire::cluster_description& cluster) {
+  std::vector<std::pair<const wire::cluster_node*, std::future<bool>>> answers;
+  for (const auto& node : cluster.nodes)
+    if (const auto where = parse_endpoint(node.client); where && !node.connected)
+      answers.emplace_back(&node, std::async(std::launch::async, runs_alone,
+                                             only_to(servers, *where, offline_node_wait)));
+  std::vector<wire::finding> found;
+  for (auto& [node, alone] : answers)
+    if (alone.get())
+      found.push_back(cluster::about_nodes(
+          "node_offline",
+          "offline: " + cluster::name_of(node->id) + ", and a node without peers answers at its " +
+              "address " + node->client +
+              ": records that clients send there are not in this cluster",
+          "stop that node and keep its data directory, which has these records; then start " +
+              cluster::name_of(node->id) + " with replication.peers, on another directory",
+          {node->id}));
+  return found;
+}
+
 outcome<cluster_picture> look_at_cluster(const connection_options& servers, deadline until,
                                          bool logs, std::string& notice) {
   auto bounded = servers;
@@ -115,6 +162,8 @@ outcome<cluster_picture> look_at_cluster(const connection_options& servers, dead
     take_stops(picture);
   else
     judge_here(picture, bounded);
+  if (picture.cluster)
+    add_lone_nodes(picture, bounded);
   if (notice.empty())
     for (auto& each : waiting_tees(bounded)) {
       each.problem = printable_in_line(each.problem);

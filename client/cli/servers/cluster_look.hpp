@@ -20,6 +20,11 @@ struct cluster_picture : cluster_findings {
 [[nodiscard]] outcome<cluster_picture>
 look_at_cluster(const connection_options& servers, deadline until, bool logs, std::string& notice);
 
+/// Returns a finding for each offline node at whose client address a single node answers. The
+/// cluster cannot see such a node, because it has no port for peers.
+[[nodiscard]] std::vector<wire::finding> lone_nodes(const connection_options& servers,
+                                                    const wire::cluster_description& cluster);
+
 /// Two lines each.
 [[nodiscard]] std::string lines_of(const std::vector<wire::finding>& findings);
 /// Findings first, then the node and the cluster.

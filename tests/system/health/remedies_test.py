@@ -395,6 +395,24 @@ class Nodes(Operator):
         self.paste(self.finding("node_drained")["remedy"], "cluster remove")
         self.assert_ends("node_drained")
 
+    def test_a_node_without_peers_at_the_address_of_a_member_is_named(self):
+        cluster = self.enterContext(clusters.Cluster(3, clusters.PATIENT)).wait_healthy()
+        cluster.kill([3])
+        self.servers = cluster[1].server
+        self.assertIn("cluster drain", self.finding("node_offline")["remedy"])
+
+        shutil.rmtree(cluster[3].data_dir)
+        cluster[3].configure(alone=True)
+        cluster[3].start()
+        harm = f"a node without peers answers at its address {cluster[3].server}"
+        wait_for(lambda: harm in self.finding("node_offline")["problem"], every=0.2)
+        self.assertNotIn("cluster drain", self.finding("node_offline")["remedy"])
+        wait_for(lambda: harm in self.lnc("cluster", "drain", "3", "--wait").errors, every=0.2)
+        wait_for(lambda: harm in self.lnc("cluster", "health", code=DEGRADED).text, every=0.2)
+
+        cluster.kill([3])
+        self.assert_ends("node_offline")
+
 
 if __name__ == "__main__":
     harness.main()
