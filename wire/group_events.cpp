@@ -39,7 +39,7 @@ std::string text_of(const group_event& event) {
   case group_event_kind::unused:
     break;
   }
-  return "was deleted with " + unread;
+  return "had " + unread + " when its offsets were deleted";
 }
 
 } // namespace lance::wire

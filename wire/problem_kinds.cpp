@@ -359,7 +359,7 @@ std::span<const problem_kind> problem_kinds() noexcept {
        .title = "Group @ has expired with unread records",
        .severity = warning},
       {.word = "group_lost_topic",
-       .title = "A topic was deleted before group @ had read it",
+       .title = "A topic of group @ was deleted",
        .severity = warning,
        .command = {"Show the topics", "lnc topic list"}},
       {.word = "retention_shortened",

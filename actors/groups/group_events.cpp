@@ -30,13 +30,64 @@ std::uint64_t age_of_event(const stored_event& event, std::uint64_t now_ms) noex
   return now_ms - std::min(now_ms, event.time_ms);
 }
 
-// Returns whether the group is still before an offset that it had before the reset.
-bool still_repeats(const stored_event& event, const cluster::group_table::group_state& group) {
-  return std::ranges::any_of(event.offsets, [&](const cluster::event_offset& each) {
+using group_state = cluster::group_table::group_state;
+
+// The event has deleted the whole group, and not only its offsets of one topic.
+bool ends_group(const stored_event& event) noexcept {
+  return event.kind == group_event_kind::deleted && event.topic.empty();
+}
+
+// `holds` gets the record numbers from before the reset, from after it, and of now.
+bool any_moved_partition(const stored_event& reset, const group_state& group, const auto& holds) {
+  return std::ranges::any_of(reset.offsets, [&](const cluster::event_offset& each) {
     const auto& former = each.former.record;
     const auto now = group.record_at(each.former.at);
-    return former && now && each.end < former->value && *now < former->value;
+    return former && now && former->value != each.end && holds(former->value, each.end, *now);
   });
+}
+
+bool was_undone(const stored_event& event, std::span<const stored_event> all) {
+  return std::ranges::any_of(all, [&](const stored_event& later) {
+    return later.number > event.number && later.undoes && !later.offsets.empty() &&
+           std::ranges::count(event.offsets, later.offsets.front().former.at,
+                              [](const auto& each) { return each.former.at; }) > 0;
+  });
+}
+
+// After an undo, the next one reverts an earlier reset, but only one that is still in effect
+// exactly: a command that is pasted twice must not rewind the group by weeks.
+const stored_event* undo_target(const cluster::group_table& table, const std::string& name) {
+  const auto* last = table.events().last_with_offsets(name);
+  const auto* group = table.find(name);
+  if (last == nullptr || !last->undoes)
+    return last;
+  const auto events = table.events().of(name);
+  const auto earlier = std::find_if(events.rbegin(), events.rend(), [&](const stored_event& each) {
+    return group != nullptr && each.kind == group_event_kind::reset && !each.undoes &&
+           any_moved_partition(each, *group, [](auto, auto, auto) { return true; }) &&
+           !any_moved_partition(each, *group,
+                                [](auto, auto after, auto now) { return now != after; });
+  });
+  return earlier == events.rend() ? nullptr : &*earlier;
+}
+
+// A producer that creates its deleted topic again gets the default number of partitions.
+bool has_narrower_successor(const stored_event& event, const topic_directory& topics) {
+  const auto successor = topics.find(event.topic);
+  return successor && !event.offsets.empty() && topics.log_of({*successor, 0}) &&
+         !topics.log_of({*successor, event.offsets.back().former.at.partition});
+}
+
+// A leader that has restarted cannot tell what it has sent, so the gaps of a return may not warn.
+bool has_certain_gaps(const group_state& group, const stored_event& since) {
+  const auto is_unchecked = [&](const cluster::event_offset& each) {
+    const auto* mark = group.gaps.find(each.former.at);
+    return mark != nullptr && mark->is_new;
+  };
+  return !group.offsets.empty() && std::ranges::none_of(since.offsets, is_unchecked) &&
+         std::ranges::none_of(group.gaps.gaps(), [](const auto* each) {
+           return each->certainty == wire::gap_certainty::likely_read;
+         });
 }
 
 } // namespace
@@ -60,17 +111,44 @@ cluster::group_entry group_log::removal_of(topic_id topic) const {
   return cluster::topic_discarded{topic, std::move(name), event_clock_ms()};
 }
 
+// The undo of a reset deletes the offsets that the reset has added, which is no act of its own.
+void group_log::note_offset_deletion(const wire::get_group_positions_request& asked,
+                                     const caller* who) {
+  if (!table_.tracks_events())
+    return;
+  std::set<cluster::topic_partition> added;
+  if (const auto* reset = undo_target(table_, asked.group))
+    for (const auto& each : reset->offsets)
+      if (!each.existed && reset->kind == group_event_kind::reset)
+        added.insert(each.former.at);
+  stored_event event{.group = asked.group,
+                     .kind = group_event_kind::deleted,
+                     .by = author_of(who == nullptr ? caller{} : *who),
+                     .time_ms = event_clock_ms()};
+  const auto& offsets = table_.find(asked.group)->offsets;
+  for (const auto at : std::set(asked.partitions.begin(), asked.partitions.end()))
+    if (const auto known = offsets.find(at);
+        known != offsets.end() && !known->second.is_negative() && !added.contains(at))
+      event.offsets.push_back({known->second, 0, true});
+  if (event.offsets.empty())
+    return;
+  event.topic = topics_.name_of(event.offsets.front().former.at.topic);
+  if (!event.topic.empty())
+    journal_.append(encode(cluster::group_entry{cluster::event_noted{std::move(event)}}),
+                    [](const auto&) {});
+}
+
 // The entries precede the first commit of the new members. A topic that has been created again
 // is unread from its first record on.
 void group_log::resume_from_events(const std::string& group) {
   const auto events = table_.events().of(group);
   std::vector<cluster::starts_noted> entries;
   for (auto each = events.rbegin(); each != events.rend(); ++each) {
-    if (each->kind == group_event_kind::deleted)
-      break;
-    const bool is_old =
-        each->kind == group_event_kind::unused &&
-        age_of_event(*each, event_clock_ms()) > cluster::event_table::unused_kept_ms;
+    // The name of a deleted group may later be given to another application.
+    const auto age_ms = age_of_event(*each, event_clock_ms());
+    const bool is_old = each->kind == group_event_kind::unused
+                            ? age_ms > cluster::event_table::unused_kept_ms
+                            : each->kind == group_event_kind::deleted && age_ms > gap_warning_ms;
     if (each->resumed || is_old)
       continue;
     cluster::starts_noted entry{group, each->number, {}};
@@ -78,7 +156,7 @@ void group_log::resume_from_events(const std::string& group) {
       const auto successor = topics_.find(each->topic);
       for (std::uint32_t at = 0; successor && topics_.log_of({*successor, at}); ++at)
         entry.starts.push_back({{*successor, at}, 0, 0});
-    } else if (each->kind == group_event_kind::expired || each->kind == group_event_kind::unused) {
+    } else if (each->kind != group_event_kind::reset) {
       for (const auto& one : each->offsets)
         if (one.former.record && topics_.log_of(one.former.at))
           entry.starts.push_back({one.former.at, one.former.record->value, 0});
@@ -102,12 +180,16 @@ wire::group_event group_log::shown_event(const stored_event& event) const {
   std::set<topic_id> topics;
   for (const auto& each : event.offsets)
     topics.insert(each.former.at.topic);
-  for (const auto id : topics)
-    if (topics_.find(id) != nullptr)
-      shown.topics.push_back(topics_.name_of(id));
-  if (&event == table_.events().last_with_offsets(event.group) && !shown.topics.empty())
+  bool has_topic = false;
+  for (const auto id : topics) { // The counts include deleted topics, which a caller may not see.
+    has_topic = has_topic || topics_.find(id) != nullptr;
+    if (auto name = topics_.find(id) != nullptr ? topics_.name_of(id) : topics_.former_name_of(id);
+        !name.empty())
+      shown.topics.push_back(std::move(name));
+  }
+  if (has_topic && &event == undo_target(table_, event.group))
     shown.undo = runtime::lnc_command("group reset", event.group, "--undo");
-  if (!event.topic.empty())
+  if (!has_former_offsets(event.kind))
     shown.topics = {event.topic};
   return shown;
 }
@@ -139,7 +221,7 @@ void group_log::list_events(wire::group_description& to, const visible_names& vi
   const auto is_visible = [&](const std::string& topic) { return visible.has(topic); };
   bool is_of_this_group = true; // A deleted group has only its name in common with the next one.
   for (auto each = events.rbegin(); each != events.rend(); ++each) {
-    is_of_this_group = is_of_this_group && each->kind != group_event_kind::deleted;
+    is_of_this_group = is_of_this_group && !ends_group(*each);
     if (each->kind == group_event_kind::unused)
       continue;
     auto shown = shown_event(*each);
@@ -173,20 +255,36 @@ void group_log::list_events(wire::group_description& to, const visible_names& vi
 // Returns whether the event still harms the group, so that health names it.
 bool group_log::is_open(const stored_event& event, std::uint64_t now_ms) const {
   const auto age_ms = age_of_event(event, now_ms);
-  if (age_ms > gap_warning_ms || (event.noted && event.unread == 0 && event.repeated == 0))
+  if (age_ms > gap_warning_ms)
     return false;
   const auto* group = table_.find(event.group);
-  const auto* last = table_.events().last_with_offsets(event.group);
+  const auto events = table_.events().of(event.group);
+  const bool has_unread = !event.noted || event.unread > 0;
   switch (event.kind) {
-  case group_event_kind::reset:
-    return last == &event && !event.undoes && group != nullptr &&
-           (still_repeats(event, *group) ||
-            (age_ms < skip_warning_ms && (event.unread > 0 || event.truncated)));
+  case group_event_kind::reset: {
+    if (group == nullptr || event.undoes || was_undone(event, events))
+      return false;
+    const auto repeats = [](auto before, auto after, auto now) {
+      return after < before && now < before;
+    };
+    const auto skips = [](auto before, auto after, auto now) {
+      return before < after && after <= now;
+    };
+    // The first commits of a consumer that assigns itself may have been taken for resets.
+    const bool has_consumer =
+        std::ranges::count(readers_.of(event.group), wire::unnamed_reader) > 0;
+    return any_moved_partition(event, *group, repeats) ||
+           (age_ms < skip_warning_ms && !has_consumer &&
+            (event.truncated || (event.unread > 0 && any_moved_partition(event, *group, skips))));
+  }
   case group_event_kind::expired: // After the return, the gaps say what the group has missed.
-    return last == &event && !(event.resumed && group != nullptr && !group->offsets.empty());
+    return has_unread && table_.events().last_with_offsets(event.group) == &event &&
+           !(event.resumed && group != nullptr && has_certain_gaps(*group, event));
   case group_event_kind::topic_deleted:
-    return last == nullptr || last->number < event.number ||
-           last->kind != group_event_kind::deleted;
+    return (has_unread || has_narrower_successor(event, topics_)) &&
+           std::ranges::none_of(events, [&](const auto& each) {
+             return each.number > event.number && ends_group(each);
+           });
   default:
     return false;
   }
@@ -205,6 +303,8 @@ void group_log::add_events(lag_slice& to) const {
         added.stored.offsets = std::vector<cluster::event_offset>{};
       if (!each.noted && has_former_offsets(each.kind) && each.kind != group_event_kind::reset)
         added.partitions = former_offsets(each);
+      if (each.kind == group_event_kind::topic_deleted && has_narrower_successor(each, topics_))
+        added.successor_partitions = topics_.find(*topics_.find(each.topic))->logs.size();
     }
 }
 
@@ -231,7 +331,7 @@ void group_log::announce_event(const cluster::event_noted& entry) {
   const auto event = entry.event.number == 0 && !events.empty()
                          ? std::prev(events.end())
                          : std::ranges::find(events, entry.event.number, &stored_event::number);
-  if (event == events.end())
+  if (event == events.end() || !event->noted)
     return;
   const auto shown = shown_event(*event);
   const bool harms = event->unread + event->repeated > 0 && !event->undoes && !event->brief;

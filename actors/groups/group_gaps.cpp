@@ -16,6 +16,24 @@ std::uint64_t gap_clock_ms() {
   return runtime::real_clock{}.wall_ns() / ms_in_ns;
 }
 
+// Returns whether the last two events have moved the group forward in a partition of this commit,
+// within minutes of each other, and since the last rebalance, which was `quiet_ms` ago.
+bool keeps_advancing(std::span<const cluster::stored_event> events,
+                     const wire::commit_classic_group_request& asked, std::uint64_t quiet_ms) {
+  constexpr std::uint64_t apart_ms_max = 900'000;
+  if (events.size() < 2)
+    return false;
+  const auto advances = [&](const cluster::stored_event& event) {
+    return event.kind == wire::group_event_kind::reset && event.repeated == 0 && !event.undoes &&
+           std::ranges::count(event.offsets, asked.offsets.front().at,
+                              [](const auto& each) { return each.former.at; }) > 0;
+  };
+  const auto last = events.last(2);
+  const auto now_ms = std::max(gap_clock_ms(), last[0].time_ms);
+  return std::ranges::all_of(last, advances) && last[1].time_ms <= last[0].time_ms + apart_ms_max &&
+         now_ms - last[0].time_ms < quiet_ms;
+}
+
 } // namespace
 
 void group_log::start_gaps() {
@@ -55,7 +73,7 @@ void group_log::add_gaps(lag_slice::group& to,
   to.gaps = summary_of(group.gaps, to.description, topics_, gap_clock_ms());
   std::uint64_t deleted_records = 0;
   for (const auto& each : table_.events().of(group.row.name))
-    if (each.kind == wire::group_event_kind::deleted)
+    if (each.kind == wire::group_event_kind::deleted && each.topic.empty())
       deleted_records = 0;
     else if (each.kind == wire::group_event_kind::topic_deleted)
       deleted_records += each.unread;
@@ -168,18 +186,25 @@ result<cluster::group_entry> group_log::as_reset(result<cluster::group_entry> pl
 }
 
 // Kafka's tools reset offsets with the request of a consumer that assigns itself. Such a consumer
-// usually has a group of its own, knows the leader epoch of what it has fetched, and moves forward.
+// moves forward again and again, and usually has a group of its own or knows the leader epoch of
+// what it has fetched.
 bool group_log::is_reset(const wire::commit_classic_group_request& asked) const {
   const auto* group = table_.find(asked.group);
-  if (!asked.member.empty() || !asked.instance.empty() || group == nullptr ||
-      group->has_members() ||
-      std::ranges::any_of(asked.offsets, [](const auto& each) { return !!each.leader_epoch; }))
+  if (!asked.member.empty() || !asked.instance.empty() || group == nullptr || group->has_members())
     return false;
   const auto moves_back = [&](const wire::group_offset& each) {
     return each.record && each.record->value < group->record_at(each.at).value_or(0);
   };
-  return group->has_had_members() ||
-         (table_.tracks_events() && std::ranges::any_of(asked.offsets, moves_back));
+  if (table_.tracks_events() && std::ranges::any_of(asked.offsets, moves_back))
+    return true;
+  if (!group->has_had_members() ||
+      std::ranges::any_of(asked.offsets, [](const auto& each) { return !!each.leader_epoch; }))
+    return false;
+  const auto* led = classic_.find(asked.group);
+  const auto quiet_ms = led == nullptr || led->recent().empty()
+                            ? UINT64_MAX
+                            : (now_ns_ - std::min(now_ns_, led->recent().back().at_ns)) / ms_in_ns;
+  return !keeps_advancing(table_.events().of(asked.group), asked, quiet_ms);
 }
 
 // The log gets one line for each group whose gaps the entry has increased.

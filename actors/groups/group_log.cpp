@@ -446,7 +446,7 @@ void group_log::handle(const control_request& request, std::uint64_t now_ns) {
   case command::get_group_positions:
     return tell_positions(request);
   case command::delete_group_positions:
-    return delete_positions(to, payload);
+    return delete_positions(to, payload, request.who.get());
   case command::commit_in_transaction:
   case command::settle_offsets:
     if (const auto served = transactional_.handle(request); !served)
@@ -889,7 +889,7 @@ bool group_log::reads(const cluster::group_table::group_state& group, topic_id t
   });
 }
 
-void group_log::delete_positions(const reply_address& to, byte_view payload) {
+void group_log::delete_positions(const reply_address& to, byte_view payload, const caller* who) {
   const auto asked = wire::decode_get_group_positions(payload);
   if (!asked)
     return refuse(to, asked.error().code);
@@ -900,7 +900,10 @@ void group_log::delete_positions(const reply_address& to, byte_view payload) {
                           [&](const auto& at) { return reads(*state, at.topic); }))
     return host_.refuse(to, errc::invalid_request,
                         "members of the consumer group read the topic: stop them first");
-  append(to, table_.plan_forget(asked->group, asked->partitions));
+  auto planned = table_.plan_forget(asked->group, asked->partitions);
+  if (planned)
+    note_offset_deletion(*asked, who);
+  append(to, std::move(planned));
 }
 
 // Its client hears that it is unknown, and may join again: Kafka's protocol has no other way.

@@ -192,6 +192,7 @@ class group_log final : public state_machine {
                                                 wire::group_event_kind cause,
                                                 const caller* who = nullptr) const;
   [[nodiscard]] cluster::group_entry removal_of(topic_id topic) const;
+  void note_offset_deletion(const wire::get_group_positions_request& asked, const caller* who);
   void resume_from_events(const std::string& group);
   [[nodiscard]] wire::group_event shown_event(const cluster::stored_event& event) const;
   [[nodiscard]] std::vector<wire::group_partition_info>
@@ -326,7 +327,7 @@ class group_log final : public state_machine {
   [[nodiscard]] bool has_assigned_members(const std::string& group) const;
   void handle_classic(const control_request& sent);
   void tell_positions(const control_request& request);
-  void delete_positions(const reply_address& to, byte_view payload);
+  void delete_positions(const reply_address& to, byte_view payload, const caller* who);
   [[nodiscard]] bool reads(const cluster::group_table::group_state& group, topic_id topic) const;
   void reply_code(const reply_address& to, cluster::error_code code);
   void send_classic_away(const reply_address& to, const wire::remove_group_member_request& asked);

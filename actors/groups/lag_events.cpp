@@ -87,6 +87,9 @@ wire::warning event_warning(const lag_slice::event& event, std::uint64_t age_ms)
     made.cause += " The request came from " + shown.by + ".";
   if (shown.kind == group_event_kind::topic_deleted) {
     made.kind = "group_lost_topic";
+    if (event.successor_partitions > 0)
+      made.cause += " The topic exists again, with only " +
+                    client::show_count(event.successor_partitions, "partition") + ".";
     made.remedy = "Deleted records return only from their source or from a backup. If a client has "
                   "created the topic again, check its partitions and settings. The warning ends "
                   "after a day, or when you acknowledge it.";
@@ -108,14 +111,16 @@ wire::warning event_warning(const lag_slice::event& event, std::uint64_t age_ms)
   return made;
 }
 
-// A group has one warning of each kind. Only deleted topics can be several.
+// A group has one warning of each kind, with the words of its newest event.
 void add_event_warning(std::vector<wire::warning>& to, wire::warning made) {
-  const auto known = std::ranges::find_if(
-      to, [&](const auto& each) { return each.kind == made.kind && each.subject == made.subject; });
+  const auto known = std::ranges::find(to, made.kind, &wire::warning::kind);
   if (known == to.end())
     return to.push_back(std::move(made));
   made.topics.insert(made.topics.end(), known->topics.begin(), known->topics.end());
-  made.cause += " It has lost records of " + client::show_count(made.topics.size(), "topic") + ".";
+  made.cause += " Earlier events of this kind are still in effect, too.";
+  made.advice = made.advice && known->advice;
+  if (made.commands.empty())
+    made.commands = std::move(known->commands);
   *known = std::move(made);
 }
 
@@ -179,7 +184,7 @@ lag_events::findings lag_events::look(std::vector<lag_slice::event> events,
     each.shown.by = stored.by;
     each.shown.unread_records = stored.unread;
     each.shown.counted = !stored.partial;
-    if (each.is_open && stored.unread + stored.repeated > 0)
+    if (each.is_open && stored.unread + stored.repeated + each.successor_partitions > 0)
       add_event_warning(warnings[stored.group], event_warning(each, age_of(stored)));
     if (!stored.noted)
       found.entries.emplace_back(cluster::event_noted{std::move(stored)});

@@ -41,6 +41,8 @@ struct lag_slice {
     /// The records after these offsets are to be counted.
     std::vector<wire::group_partition_info> partitions;
     bool is_open = false;
+    /// The deleted topic exists again, with only so many partitions. Otherwise the value is 0.
+    std::size_t successor_partitions = 0;
   };
 
   /// A slice ends with the group that takes it beyond this size.

@@ -67,7 +67,7 @@ std::shared_ptr<const caller> author_for(const connection& from, wire::command c
   const bool may_reset = code == command::commit_classic_group && member_at < payload.size() &&
                          payload[member_at] == std::byte{0};
   if (!may_reset && code != command::set_group_offsets && code != command::set_group_positions &&
-      code != command::delete_group)
+      code != command::delete_group && code != command::delete_group_positions)
     return nullptr;
   if (from.client.who == nullptr)
     return std::make_shared<const caller>(from.client.stranger);

@@ -38,7 +38,8 @@ outcome<undo_plan> plan_undo(const connection_options& options, const std::strin
   if (event == events.end())
     return refuse(errc::invalid_request,
                   "the coordinator has no previous offsets of consumer group '" + group +
-                      "'. It keeps those of the last reset, expiry or deletion for 30 days, from "
+                      "' that are not restored yet. It keeps those of the last reset, expiry or "
+                      "deletion for 30 days, from "
                       "lnc cluster upgrade --finish on, if you may describe their topics");
   plan.event = *event;
   std::map<log_id, wire::group_partition_info> present;

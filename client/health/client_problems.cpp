@@ -183,7 +183,9 @@ void word_failure(problem& to, const wire::client_error& error) {
 // Returns whether healthy clients get this error, too.
 bool is_expected_error(const wire::client_error& error) noexcept {
   // Tools describe a group to learn whether it exists, as `lnc group reset --create` does.
-  if (error.request == "describe_group" && error.code == "UNKNOWN_MEMBER")
+  // Applications make sure of their topics by creating them.
+  if ((error.request == "describe_group" && error.code == "UNKNOWN_MEMBER") ||
+      error.code == "TOPIC_ALREADY_EXISTS" || error.code == "TOPIC_EXISTS")
     return true;
   // Each change of leader causes a few of these errors, and a restart changes leaders twice.
   constexpr std::array<std::string_view, 6> after_election{
@@ -309,9 +311,13 @@ std::optional<problem> error_problem(const wire::client_info& client, std::uint6
   } else if (lasts && topic &&
              (error.code == "UNKNOWN_TOPIC_OR_PARTITION" || error.code == "TOPIC_NOT_FOUND")) {
     made.kind = "topic_missing";
-    made.title += " asks for topic " + error.name + ", which does not exist";
+    // Only Metadata names a topic without a partition.
+    const bool whole = error.request == "Metadata" || error.code == "TOPIC_NOT_FOUND";
+    made.title += (whole ? " asks for topic " : " asks for a partition of topic ") + error.name +
+                  ", which does not exist";
     made.remedy = "Correct the topic and partition in the client, or create the topic.";
-    suggest("Create the topic", lnc_line("topic create", error.name));
+    suggest(whole ? "Create the topic" : "Show its partitions",
+            lnc_line(whole ? "topic create" : "topic describe", error.name));
   } else if (lasts && !degraded && error.code != "THROTTLED" && !is_expected_error(error)) {
     word_failure(made, error);
   } else {
@@ -328,8 +334,9 @@ problem throttle_problem(const wire::client_info& client) {
   const auto& flow = writes ? client.writes : client.reads;
   const auto holder = first_identity(client.key);
   const auto mebibytes = std::to_string(2 * flow.traffic.bytes_per_s / MiB + 1);
+  const bool times_out = client.last_error.code == "REQUEST_TIMED_OUT";
   problem made{.kind = "client_throttled",
-               .severity = problem_severity::advice,
+               .severity = times_out ? problem_severity::warning : problem_severity::advice,
                .title = "Client " + name + " is throttled by a quota",
                .cause = "A quota has delayed " + show_count(client.throttled.count, "request") +
                         " from " + client.key.address + ". The client " +
@@ -342,10 +349,8 @@ problem throttle_problem(const wire::client_info& client) {
                                       (writes ? "--ingest " : "--fetch ") + mebibytes + "MiB")}},
                .since_ms = client.throttled.first_ms,
                .clients = {{name}}};
-  if (holder == "anonymous") { // The cluster stores quotas only with authentication.
-    made.remedy = "If the client needs more, raise the limit in the section [quota] of the nodes.";
-    made.commands = {{"On a node, show the limits", "lance --print-config | grep bytes_per_s"}};
-  }
+  if (holder == "anonymous") // Without authentication, a quota names a client id, or is in [quota].
+    made.commands[1] = {"On a node, show its limits", "lance --print-config | grep bytes_per_s"};
   for (const auto& topic : flow.topics)
     made.topics.names.push_back(topic.name);
   return made;

@@ -124,9 +124,8 @@ std::string partition_name(const wire::slowest_partition& at) {
 }
 
 suggested_command newest_records_command(const wire::slowest_partition& at) {
-  return {"Watch the keys of the partition", "lnc consume " + topic_option(at.topic) +
-                                                 " --partition " + std::to_string(at.partition) +
-                                                 " --offset latest --count 20 --format full"};
+  return {"Show the newest records", "lnc consume " + topic_option(at.topic) + " --partition " +
+                                         std::to_string(at.partition) + " --last 20 --format full"};
 }
 
 void explain_hot_partition(problem& to, const wire::slowest_partition& at) {

@@ -50,7 +50,7 @@ problem unreadable_problem(std::vector<wire::remote_segment> segments, std::uint
   if (segments.size() > 1)
     made.cause += ". The same holds for " + show_count(segments.size() - 1, "older range") +
                   ", from record " + std::to_string(segments.front().first.value) + " on";
-  made.cause = as_sentence(std::move(made.cause));
+  made.cause = as_sentence(made.cause);
   made.remedy =
       "Consumers fail there. A replica that still has the segments uploads them again, so start "
       "all nodes first. Otherwise copy the objects from the previous store, a version or a backup "

@@ -38,6 +38,13 @@ bool restores_former(const stored_event& last, const offsets_reset& entry) {
   return restored == std::ssize(entry.offsets);
 }
 
+bool is_untouched_reset(const stored_event& event, const group_table::group_state& group) {
+  return event.kind == group_event_kind::reset &&
+         std::ranges::all_of(event.offsets, [&](const event_offset& each) {
+           return !each.existed || group.record_at(each.former.at) == each.end;
+         });
+}
+
 void add_replaced(stored_event& to, const group_table::group_state& group,
                   const offsets_reset& entry) {
   to.may_continue = entry.offsets.size() == commit_offsets_max;
@@ -50,7 +57,10 @@ void add_replaced(stored_event& to, const group_table::group_state& group,
       to.offsets.push_back({existed ? known->second : partition_offset{one.at, byte_offset{}},
                             comparable ? one.record->value : from.value_or(0), existed});
     if (comparable) {
-      to.unread += one.record->value - std::min(one.record->value, *from);
+      // The group has read, or missed, the records that an earlier reset has rewound.
+      const auto* mark = group.gaps.find(one.at);
+      const auto reached = std::max(*from, mark == nullptr ? 0 : mark->settled);
+      to.unread += one.record->value - std::min(one.record->value, reached);
       to.repeated += *from - std::min(one.record->value, *from);
     } else if (existed && !is_same_position(known->second, one)) {
       to.partial = true;
@@ -106,7 +116,10 @@ void group_table::note_reset(const group_state& of, const offsets_reset& entry) 
                      .kind = group_event_kind::reset,
                      .by = entry.by,
                      .time_ms = entry.time_ms,
-                     .undoes = last != nullptr && !last->undoes && restores_former(*last, entry)};
+                     .undoes = std::ranges::any_of(events_.of(entry.group), [&](const auto& each) {
+                       return !each.undoes && (&each == last || is_untouched_reset(each, of)) &&
+                              restores_former(each, entry);
+                     })};
   add_replaced(event, of, entry);
   events_.age(entry.time_ms);
   add_event(std::move(event));

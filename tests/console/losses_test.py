@@ -5,13 +5,16 @@ gaps, the events and the first page of the console.
 
 import contextlib
 import json
+import struct
 
 from tests.console import nights
 from tests.console.stage import Stage, kafka, order
+from tests.kafka import raw
 from tests.system.lib import harness
 from tests.system.lib.waiting import wait_for
 
 SECONDS = harness.SLOWEST * 40
+OFFSET_DELETE = 47
 NO_JOIN_DELAY = {"LANCE_GROUPS_INITIAL_REBALANCE_DELAY_MS": "0"}
 
 
@@ -140,7 +143,7 @@ class Undo(Losses):
         self.stage.lnc("group", "reset", "billing", "--undo", "--to", "latest", code=2)
         self.stage.lnc("group", "delete", "billing", "--yes")
         wait_for(lambda: self.stage.lnc("group", "describe", "billing", code=3).errors,
-                 lambda text: "was deleted with 20 unread records" in text, seconds=SECONDS, every=1)
+                 lambda text: "had 20 unread records when its offsets were deleted" in text, seconds=SECONDS, every=1)
         self.stage.lnc("group", "reset", "billing", "--undo")
         self.assertEqual(self.offsets(), {0: 10})
         self.stage.lnc("group", "reset", "billing", "-t", "orders", "--to", "latest")
@@ -148,6 +151,41 @@ class Undo(Losses):
         with contextlib.closing(self.member()):
             self.assertIn("is running", self.stage.lnc("group", "reset", "billing", "--undo", code=1).errors)
         self.assertEqual(self.offsets(), {0: 30})
+
+
+class SeveralResets(Losses):
+    PARTITIONS = 2
+
+    def test_each_undo_reverts_one_until_none_is_in_effect(self):
+        for partition in (0, 1):
+            self.write(30, partition)
+        self.read(60)
+        for partition in ("0", "1"):
+            self.stage.lnc("group", "reset", "billing", "-t", "orders", "--partition", partition, "--to", "earliest")
+        self.stage.lnc("group", "reset", "billing", "--undo")
+        self.assertEqual(self.offsets(), {0: 0, 1: 30})
+        self.stage.paste(self.warning("group_reset")["commands"][0]["command"])
+        self.stage.lnc("group", "reset", "billing", "--undo", code=1)
+        self.assertEqual(self.offsets(), {0: 30, 1: 30})
+        wait_for(lambda: self.problems("group_reset"), equals=[], seconds=SECONDS, every=1)
+
+    def test_a_consumer_that_assigns_itself_does_not_keep_resetting(self):
+        self.write(30)
+        self.read(1)
+        for offset in range(2, 12):
+            self.reset_with_kafkas_tool({0: offset})  # The request is that of such a consumer.
+        self.assertEqual(len(self.group()["events"]), 2)
+
+    def test_deleted_offsets_are_an_event_and_the_jump_is_a_gap(self):
+        self.write(10)
+        self.serve(10)
+        self.write(80)
+        request = raw.text("billing") + struct.pack(">i", 1) + raw.text("orders") + struct.pack(">ii", 1, 0)
+        self.assertEqual(raw.ask(self.stage.cluster[1].address(), OFFSET_DELETE, 0, request).take("h"), (0,))
+        first = self.resume_at_latest()[0]
+        wait_for(self.gaps, equals=[(0, 10, first)], seconds=SECONDS, every=1)
+        (event,) = wait_for(lambda: [each for each in self.group()["events"] if each["counted"]])
+        self.assertEqual((event["kind"], event["by"]), ("deleted", "anonymous at 127.0.0.1"))
 
 
 class Expiry(Losses):
@@ -164,6 +202,30 @@ class Expiry(Losses):
         self.stage.keep_reading("billing", "orders")
         wait_for(self.gaps, equals=[(0, 10, first)], seconds=SECONDS, every=1)
         self.warning("group_missed_records")
+
+    def test_the_warning_stays_if_the_leader_cannot_tell_what_was_read(self):
+        self.write(10)
+        self.serve(10)
+        self.write(50)
+        self.warning("group_expired")
+        self.stage.cluster[1].restart()
+        self.resume_at_latest()
+        self.stage.keep_reading("billing", "orders")
+        wait_for(self.gaps, seconds=SECONDS, every=1)
+        looked = self.group()["recent"][-1]["age_ms"]
+        wait_for(lambda: self.group()["recent"][-1]["age_ms"] > looked + 12_000, every=1)
+        self.assertTrue(self.problems("group_expired"))
+
+
+class NarrowerTopic(Losses):
+    PARTITIONS = 3
+
+    def test_a_topic_that_returns_with_fewer_partitions_is_named(self):
+        self.write(10, 2)
+        self.serve(10)
+        self.stage.lnc("topic", "delete", "orders", "--yes")
+        self.stage.lnc("topic", "create", "orders")
+        self.assertIn("exists again, with only 1 partition", self.warning("group_lost_topic")["cause"])
 
 
 class DeletedTopic(Losses):

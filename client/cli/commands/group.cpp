@@ -138,7 +138,10 @@ exit_code carry_out_reset(context& shared, groups& coordinator, const group_opti
   const auto replaced = static_cast<std::uint64_t>(std::ranges::count_if(
       plan.moves, [](const offset_move& each) { return each.from.committed.has_value(); }));
   const auto skipped = plan.skipped_records();
-  if (replaced > 0 && !options.dry_run)
+  if (options.undo && plan.repeated_records() > 0)
+    shared.notice("the group will read " + show_count(plan.repeated_records(), "record") +
+                  ", including any that it has processed since the reset");
+  if (replaced > 0 && !options.dry_run && !options.undo)
     warn_of_loss(shared, "the previous offsets of consumer group '" + options.name + "' in " +
                              show_count(replaced, "partition") +
                              (skipped == 0 ? "" : "; it skips " + show_count(skipped, "record")));

@@ -65,7 +65,7 @@ TEST_CASE_METHOD(event_scene, "events: a reset keeps the previous offsets, also 
   reset({position(100)});
   CHECK(last().undoes);
   CHECK(table.find("g")->gaps.records() == 0);
-  reset({position(40)}); // The undo of an undo harms again.
+  reset({position(40)}); // The same reset harms again.
   CHECK_FALSE(last().undoes);
 }
 
