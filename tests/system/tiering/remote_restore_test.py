@@ -154,7 +154,10 @@ class Restore(Clusters):
         kept = new.problem("remote_folders_kept")
         self.assertNotEqual(TieredTopic(new, "later").create().folder(), late)
         self.assertTrue(store.objects(late))
-        new.paste(kept["commands"][0]["command"] + " --yes")
+        # Health cannot know whether the objects are needed, so only its text names the deletion.
+        self.assertEqual([each["command"] for each in kept["commands"]], ["lnc remote status"])
+        self.assertIn("lnc remote give-up", kept["remedy"])
+        new.paste("lnc remote give-up --yes")
         wait_for(lambda: store.objects(late), equals={}, seconds=HANG_SECONDS, every=0.2)
         new.wait_problem("remote_folders_kept", present=False)
 
