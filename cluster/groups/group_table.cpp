@@ -582,14 +582,7 @@ std::vector<std::vector<std::byte>> group_table::snapshot(bool first_format) con
       entries.push_back(encode(std::move(each)));
     for (auto& each : of.gaps.pages())
       entries.push_back(encode(gaps_kept{name, std::move(each)}));
-    if (!of.gaps.starts().empty()) {
-      starts_noted kept{name, 0, {}};
-      for (const auto& [at, start] : of.gaps.starts())
-        kept.starts.push_back(start);
-      entries.push_back(encode(std::move(kept)));
-    }
-    if (of.habits != group_habits{})
-      entries.push_back(encode(habits_noted{name, of.habits}));
+    add_starts_and_habits(entries, name, of);
     if (of.idle_since)
       entries.push_back(encode(groups_idle{*of.idle_since, false, {name}}));
   }

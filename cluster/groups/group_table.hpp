@@ -191,6 +191,8 @@ class group_table {
   result<> change(const habits_noted& entry);
   void add_event(stored_event event);
   void note_reset(const group_state& of, const offsets_reset& entry);
+  static void add_starts_and_habits(std::vector<std::vector<std::byte>>& entries,
+                                    const std::string& name, const group_state& of);
   group_state& put_copies(const std::string& group, const group_origin& origin,
                           std::span<const partition_offset> offsets);
   void change_gaps(group_state& of, const auto& edit);

@@ -209,4 +209,16 @@ result<> group_table::change(const habits_noted& entry) {
   return {};
 }
 
+void group_table::add_starts_and_habits(std::vector<std::vector<std::byte>>& entries,
+                                        const std::string& name, const group_state& of) {
+  if (!of.gaps.starts().empty()) {
+    starts_noted kept{name, 0, {}};
+    for (const auto& [at, start] : of.gaps.starts())
+      kept.starts.push_back(start);
+    entries.push_back(encode(std::move(kept)));
+  }
+  if (of.habits != group_habits{})
+    entries.push_back(encode(habits_noted{name, of.habits}));
+}
+
 } // namespace lance::cluster

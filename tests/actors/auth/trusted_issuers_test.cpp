@@ -181,7 +181,8 @@ TEST_CASE("claims: a group in a list that is written as text counts only for a D
   issuer.groups_separator = GENERATE(as<std::string>{}, "", ",");
   for (const std::string text : {R"([\"bad\"])", "[bad]", "['bad']", R"([\"b\\u0061d\"])"}) {
     const auto login = verdict_on_claims(issuer, R"("groups":")" + text + '"').login;
-    const auto bad = Catch::VectorContains(std::string{"sso:bad"});
+    const std::string bad_group = "sso:bad"; // The matcher keeps a reference.
+    const auto bad = Catch::VectorContains(bad_group);
     CHECK_THAT(login.unclear.value_or(unclear_groups{}).parts, bad);
     CHECK_THAT(login.groups, !bad);
   }
