@@ -53,6 +53,16 @@ class Ledger:
         with self.lock:
             return self.backlogs.without_progress(since)
 
+    def acknowledged_ends(self, topics):
+        with self.lock:
+            return {place: self.backlogs.acknowledged_end[place] for place in self.backlogs.unread
+                    if place[0] in topics}
+
+    def not_read_up_to(self, ends):
+        """Returns the places whose group has not reached its offset in `ends`."""
+        with self.lock:
+            return [place for place, end in ends.items() if self.backlogs.read_end[place] < end]
+
     def before_end(self, stored):
         """Returns a wait for each partition whose last record is unread."""
         with self.lock:

@@ -280,7 +280,10 @@ class Soak:
 
     def let_members_vanish(self):
         """Their connections stay open and silent, as after a power cut of their machine. The store
-        is down meanwhile, which no client may notice."""
+        is down meanwhile, which no client may notice once it has read its backlog from there."""
+        ends = self.book.acknowledged_ends(self.plan.tiered)
+        wait_for(lambda: self.supervise() or self.book.not_read_up_to(ends), equals=[],
+                 what="groups read their backlogs", **self.wait_options(PATIENCE))
         self.fault_begins("members of groups and the store vanish")
         self.site.store.kill()
         vanishing = self.workers.running[workers.VANISHING]
