@@ -1,6 +1,7 @@
 #include "cluster/groups/event_table.hpp"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -20,18 +21,27 @@ std::size_t memory_of_event(const stored_event& event) noexcept {
   return bytes;
 }
 
-// Throw-away groups expire by the thousand, and must not displace a reset that may be undone.
+bool has_many_offsets(const stored_event& event) noexcept {
+  return event.offsets.size() >= 32;
+}
+
+// Throw-away groups expire by the thousand, and must not displace a reset that may be undone. The
+// events of one act have the same time, and among them the large ones give way first.
 auto rank_of_event(const stored_event& event) noexcept {
   const bool is_idle = event.kind == group_event_kind::unused || event.brief ||
                        (event.noted && event.unread == 0 && event.repeated == 0);
-  return std::tuple{!is_idle, event.kind == group_event_kind::reset, event.number};
+  return std::tuple{!is_idle, event.kind == group_event_kind::reset, event.time_ms,
+                    !has_many_offsets(event), event.number};
+}
+
+void drop_event_offsets(stored_event& event) {
+  event.offsets = std::vector<event_offset>{};
+  event.truncated = true;
 }
 
 void keep_within_bound(stored_event& event) {
-  if (memory_of_event(event) <= event_table::event_bytes_max)
-    return;
-  event.offsets = std::vector<event_offset>{};
-  event.truncated = true;
+  if (memory_of_event(event) > event_table::event_bytes_max)
+    drop_event_offsets(event);
 }
 
 } // namespace
@@ -65,20 +75,31 @@ void event_table::change(std::string_view group, std::uint64_t number,
   make_room();
 }
 
-// An eighth is freed at once, so that a flood of events sorts the table only now and then.
+// An eighth is freed at once, so that a flood of events sorts the table only now and then. An event
+// with many offsets first loses only these, so that all groups of a wide topic keep their event.
 void event_table::make_room() {
   if (bytes_ <= bytes_max)
     return;
-  std::vector<const stored_event*> all;
-  for (const auto& [group, events] : groups_)
-    for (const auto& each : events)
+  std::vector<stored_event*> all;
+  for (auto& [group, events] : groups_)
+    for (auto& each : events)
       all.push_back(&each);
   std::ranges::sort(all, {}, [](const auto* each) { return rank_of_event(*each); });
-  auto kept = all.begin();
-  for (auto left = bytes_; left > bytes_max / 8 * 7; ++kept)
-    left -= memory_of_event(**kept);
-  remove_if(
-      [least = rank_of_event(**kept)](const auto& each) { return rank_of_event(each) < least; });
+  std::set<std::uint64_t> removed;
+  std::size_t removed_bytes = 0;
+  for (auto* each : all) {
+    if (bytes_ - removed_bytes <= bytes_max / 8 * 7)
+      break;
+    if (!has_many_offsets(*each)) {
+      removed.insert(each->number);
+      removed_bytes += memory_of_event(*each);
+    } else {
+      bytes_ -= memory_of_event(*each);
+      drop_event_offsets(*each);
+      bytes_ += memory_of_event(*each);
+    }
+  }
+  remove_if([&](const stored_event& each) { return removed.contains(each.number); });
 }
 
 void event_table::age(std::uint64_t now_ms) {

@@ -116,6 +116,23 @@ TEST_CASE_METHOD(event_scene, "events: a flood of expiries stays bounded, and sp
   change_coordinator();
 }
 
+TEST_CASE_METHOD(event_scene, "events: each group of a deleted wide topic keeps its event") {
+  std::vector<partition_offset> offsets;
+  offsets.reserve(1'000);
+  for (std::uint32_t partition = 0; partition < 1'000; ++partition)
+    offsets.push_back(position(5, partition));
+  for (int group = 0; group < 50; ++group) {
+    create("wide-" + std::to_string(group));
+    REQUIRE(table.apply(group_offsets_kept{"wide-" + std::to_string(group), offsets}));
+  }
+  apply(topic_discarded{topic_id{1}, "orders", now_ms});
+  CHECK(table.events().memory_bytes() <= event_table::bytes_max);
+  REQUIRE(table.events().groups().size() == 51);
+  CHECK(table.events().of("wide-0").front().truncated);
+  CHECK(table.events().of("wide-9").front().offsets.size() == 1'000);
+  change_coordinator();
+}
+
 TEST_CASE_METHOD(event_scene, "gaps: only later members can pass over records after a start") {
   const bool same_members = GENERATE(true, false);
   const std::uint64_t first_commit = GENERATE(20U, 80U);
