@@ -156,7 +156,8 @@ void sum_up(diagnosis& to, const cluster_findings& found, bool degraded) {
     to.sentence = nodes == 1 ? "The node is up" : "The cluster is up";
   else
     to.sentence = nodes == 1 ? "The node is healthy"
-                             : "The cluster is healthy, with " + show_count(nodes, "node");
+                             : "The cluster is healthy, with " +
+                                   show_count(found.status.healthy_nodes, "node");
   if (urgent > 0) {
     auto first = to.problems.front().title;
     first[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(first[0])));

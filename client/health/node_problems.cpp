@@ -72,6 +72,9 @@ class node_advisor {
       made.cause += " " + made.remedy;
       made.remedy = "Repair the target, or the network to it. The tee continues automatically.";
     }
+    // A small cluster cannot have more replicas, but one with an offline node has lost some.
+    if (kind == "few_replicas" && !finding.degraded && !offline_nodes().empty())
+      made.severity = problem_severity::warning;
     if (finding.age_secs)
       made.since_ms = now_ms_ - *finding.age_secs * 1000;
     auto& topics = made.topics.names;

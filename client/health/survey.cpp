@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <thread>
 #include <utility>
 
 #include "client/admin/mirrors.hpp"
@@ -17,12 +18,22 @@ namespace {
 
 constexpr std::uint64_t long_transaction_ms = 10'000;
 constexpr std::chrono::milliseconds transactions_wait{2'000};
+constexpr std::chrono::milliseconds leaders_wait{2'000};
 
 // After a change of coordinator two nodes report a group for some seconds. The worse report wins.
 void merge_groups(cluster_symptoms& to, std::vector<wire::group_symptoms> groups) {
   for (auto& group : groups)
     if (auto& known = to.groups[group.name]; group.status <= known.status)
       known = std::move(group);
+}
+
+// A new controller knows no leaders until they have reported, and a new topic has none at first.
+bool lacks_only_new_leaders(const std::optional<std::vector<wire::finding>>& findings) {
+  const auto may_pass = [](const wire::finding& each) {
+    return !each.degraded || (each.kind == "no_leader" && each.age_secs && *each.age_secs < 3);
+  };
+  return findings && std::ranges::any_of(*findings, &wire::finding::degraded) &&
+         std::ranges::all_of(*findings, may_pass);
 }
 
 } // namespace
@@ -45,6 +56,11 @@ outcome<cluster_findings> ask_findings(const connection_options& servers, bool l
     const bool led = status->leader && status->quorum_available;
     admin server{limited(servers, led ? servers.request_timeout : election_wait)};
     auto told = server.describe_cluster({.logs = logs});
+    const auto until = deadline::earlier(servers.until.half(), deadline::after(leaders_wait));
+    while (told && lacks_only_new_leaders(told->findings) && !until.passed()) {
+      std::this_thread::sleep_for(leaders_wait / 8);
+      told = server.describe_cluster({.logs = logs});
+    }
     if (told && !told->findings && !logs) // The caller needs all rows to judge the cluster itself.
       told = server.describe_cluster();
     if (told)

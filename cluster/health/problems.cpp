@@ -245,15 +245,14 @@ class cluster_look {
   // Topics that have one replica because they want no more, which a larger cluster could change.
   void on_one_disk(std::vector<finding>& to) const {
     const auto replicas = std::min(view_.for_replicas(), usual_replicas);
-    std::vector<std::string> names;
+    std::set<std::string> topics;
     bool all = true;
     for (const auto& log : cluster_.logs) {
       all = all && log.replicas_wanted <= replicas; // else --all would take some away
       if (log.replicas.size() == 1 && log.replicas_wanted <= 1)
-        names.push_back(log.topic);
+        topics.insert(log.topic);
     }
-    std::ranges::sort(names);
-    names.erase(std::unique(names.begin(), names.end()), names.end());
+    const std::vector<std::string> names{topics.begin(), topics.end()};
     if (view_.for_replicas() < 2 || names.empty())
       return;
     to.push_back(advice(about(
@@ -478,7 +477,12 @@ void unfinished_upgrade(const health_facts& facts, std::vector<finding>& to) {
                            {status.node})));
 }
 
-void find_all(const health_facts& facts, const cluster_view* view, std::vector<finding>& to) {
+} // namespace
+
+void find_problems(const health_facts& facts, const cluster_view* view, std::vector<finding>& to) {
+  full_disks(facts, view != nullptr ? view->full() : facts.full, to);
+  if (!facts.joins_at.empty())
+    return not_joined(facts, to);
   no_majority(facts, to);
   find_cut_links(facts, to);
   unhealthy_partitions(facts, to);
@@ -486,7 +490,8 @@ void find_all(const health_facts& facts, const cluster_view* view, std::vector<f
     if (facts.unready)
       to.push_back(unready_node(facts.status.node, *facts.unready));
     find_impaired_nodes(facts, to);
-    return no_metadata_leader(facts, to);
+    no_metadata_leader(facts, to);
+    return unfinished_upgrade(facts, to);
   }
   const cluster_look look{facts, *view};
   look.leaderless(to);
@@ -498,15 +503,6 @@ void find_all(const health_facts& facts, const cluster_view* view, std::vector<f
   look.incomplete(to);
   look.on_one_disk(to);
   look.with_two_replicas(to);
-}
-
-} // namespace
-
-void find_problems(const health_facts& facts, const cluster_view* view, std::vector<finding>& to) {
-  full_disks(facts, view != nullptr ? view->full() : facts.full, to);
-  if (!facts.joins_at.empty())
-    return not_joined(facts, to);
-  find_all(facts, view, to);
   unfinished_upgrade(facts, to);
 }
 

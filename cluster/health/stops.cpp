@@ -24,14 +24,14 @@ class needed_node {
   void interrupts(const wire::cluster_log& log) { interrupted_.insert(log.topic); }
 
   [[nodiscard]] stop_answer answer(node_id node, std::size_t nodes) const {
-    const auto name = "node " + std::to_string(node.value);
+    const auto name = name_of(node);
     stop_answer told{needed_.empty(), {}};
     std::size_t more = 0;
     for (const auto& [why, logs] : needed_)
       if (told.findings.size() < reasons_max)
         told.findings.push_back(
-            make("needed", "no majority without " + name + ": " + some_of(logs) + "; " + why,
-                 "wait until this is solved (lnc cluster health), and ask again", logs));
+            about("needed", "no majority without " + name + ": " + some_of(logs) + "; " + why,
+                  "wait until this is solved (lnc cluster health), and ask again", logs));
       else
         more += logs.size();
     if (more > 0)
@@ -39,42 +39,27 @@ class needed_node {
     if (interrupted_.empty())
       return told;
     const std::vector<std::string> topics{interrupted_.begin(), interrupted_.end()};
-    auto meanwhile = make("interrupted",
-                          "unavailable while " + name + " is stopped: " + all_of_names(topics) +
-                              ", which cannot do without its replica",
-                          nodes < replicas_to_survive
-                              ? "they continue when it is started"
-                              : "they continue when it is started; to avoid it, give a topic three "
-                                "replicas: lnc topic set TOPIC --replicas 3",
-                          topics);
+    auto meanwhile =
+        about("interrupted",
+              "unavailable while " + name + " is stopped: " + all_of_names(topics) +
+                  ", which cannot do without its replica",
+              nodes < replicas_to_survive
+                  ? "they continue when it is started"
+                  : "they continue when it is started; to avoid it, give a topic three "
+                    "replicas: lnc topic set TOPIC --replicas 3",
+              topics);
     meanwhile.degraded = false;
     told.findings.push_back(std::move(meanwhile));
     return told;
   }
 
  private:
-  static finding make(const char* kind, std::string problem, std::string remedy,
-                      const std::vector<std::string>& concerns) {
-    const auto shown = std::min(concerns.size(), wire::finding_concerns_max);
-    return {kind,
-            std::move(problem),
-            std::move(remedy),
-            true,
-            static_cast<std::uint32_t>(concerns.size()),
-            {concerns.begin(), concerns.begin() + static_cast<std::ptrdiff_t>(shown)}};
-  }
-
   std::map<std::string, std::vector<std::string>> needed_; ///< by reason
   std::set<std::string> interrupted_;                      ///< topics
 };
 
 finding remark(const char* kind, std::string problem, std::string remedy, node_id node) {
-  return {kind,
-          std::move(problem),
-          std::move(remedy),
-          false,
-          1,
-          {"node " + std::to_string(node.value)}};
+  return advice(about(kind, std::move(problem), std::move(remedy), {name_of(node)}));
 }
 
 // Why the others cannot go on without one of them: `node 2 is offline, node 4 is catching up`.

@@ -64,6 +64,13 @@ TEST_CASE("problems: slow acknowledgements are blamed on the follower with the s
   CHECK((cause.kind == "slow_acks" && cause.severity == client::problem_severity::critical));
 }
 
+TEST_CASE("problems: too few replicas warn while a node is offline, also a drained one") {
+  client::cluster_findings found{.findings = {{"few_replicas", "fewer replicas", "", false}}};
+  CHECK(client::node_problems(found, {}, 0).at(0).severity == client::problem_severity::advice);
+  found.status.peer_states[3] = wire::peer_state::disconnected;
+  CHECK(client::node_problems(found, {}, 0).at(0).severity == client::problem_severity::warning);
+}
+
 TEST_CASE("problems: a finding of a newer server keeps its words, and gets a command") {
   const auto found =
       client::node_problems({.findings = {{"moon", "full moon: tonight", "wait"}}}, {}, 0);

@@ -42,6 +42,7 @@ class cluster_server {
   bool older = false;        ///< a server from before these commands
   /// What a server that judges has found.
   std::optional<std::vector<wire::finding>> findings;
+  int findings_end_at_look = 0; ///< 0: they last.
   std::atomic<bool> loses_move = false;
 
  private:
@@ -103,7 +104,8 @@ class cluster_server {
   }
 
   std::string describe(const wire::describe_cluster_request& wanted) {
-    ++looks_;
+    if (++looks_ == findings_end_at_look)
+      findings->clear();
     if (loses_move)
       cluster_.logs[0].replicas = cluster_.logs[0].voters;
     if (looks_ >= 3) {
@@ -136,6 +138,20 @@ bool has(const std::string& text, std::string_view part) {
 }
 
 } // namespace
+
+TEST_CASE("health of a cluster: leaders that are about to report raise no alarm") {
+  const auto code_with = [](std::uint64_t age_secs, bool with_offline_node) {
+    cluster_server there;
+    there.findings = {{.kind = "no_leader", .problem = "no leader", .age_secs = age_secs}};
+    if (with_offline_node)
+      there.findings->push_back({.kind = "node_offline", .problem = "offline", .age_secs = 0});
+    there.findings_end_at_look = 2;
+    return there.lnc({"cluster", "health"}).code;
+  };
+  CHECK(code_with(0, false) == exit_code::done);
+  CHECK(code_with(0, true) != exit_code::done);
+  CHECK(code_with(10, false) != exit_code::done);
+}
 
 TEST_CASE("status of a cluster: what the node says, and what the leader knows") {
   cluster_server there;
