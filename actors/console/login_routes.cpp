@@ -54,6 +54,8 @@ caller caller_by_certificate(const visitor& client) {
     who.identities.push_back(wire::certificate_identity(each));
   if (auto login = client.book->login_of_subject(from.certificate_subject))
     return client.book->with_login(std::move(who), *std::move(login));
+  if (client.book->follows_kafka() && !from.certificate_subject.empty())
+    who.identities.clear(); // Kafka rejects a certificate that no mapping rule gives a user.
   return who;
 }
 

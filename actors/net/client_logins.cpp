@@ -38,6 +38,21 @@ bool accepts_lwp_login(const client_notes& client, std::string_view message) {
       });
 }
 
+// Kafka rejects a certificate that no mapping rule gives a user. Only LANCE's own authorizer knows
+// such a client, by the names in its certificate or as a client without a login.
+bool needs_user_of_subject(const access_book& book, const client_listener& listener) {
+  if (!book.enabled)
+    return book.kafka_principals && listener.login == listener_login::none;
+  return book.follows_kafka() && (book.kafka_principals || !book.allows_everything());
+}
+
+// As in Kafka, the stored passwords are those of SCRAM, and a JAAS file has all users of PLAIN.
+bool accepts_stored_passwords(const client_notes& client) {
+  return client.listener->users.empty() ||
+         std::ranges::any_of(client.listener->offered_mechanisms(client.encrypted),
+                             [](std::string_view each) { return each.starts_with("SCRAM-"); });
+}
+
 void answer_login(connection& from, bool good, std::string_view text) {
   from.answer(wire::command::authenticate_response,
               wire::encode(wire::authenticate_reply{good, text}));
@@ -197,6 +212,16 @@ void client_logins::log_in_subject(connection& which, caller who) {
     // Under the old meaning the subject stays, because a later book may still accept it.
     if (book_->kafka_principals)
       client.subject.clear();
+    if (!login && needs_user_of_subject(*book_, *client.listener)) {
+      if (!book_->enabled) { // Without authentication no request is checked.
+        report_failure(which, {}, client.subject_refusal);
+        return which.close();
+      }
+      // The client is not User:ANONYMOUS: as on a listener with SASL, only a login gives it rights.
+      client.stranger.by_sasl_listener = true;
+      uncount(which);
+      return set_caller(which, client.stranger);
+    }
   }
   if (who.identities == client.current_caller().identities)
     return;
@@ -235,6 +260,12 @@ sasl_step client_logins::take_sasl_step(connection& from, sasl_mechanism& mechan
                 .now_ns = from.now_ns(),
                 .wall_ms = with_.host.wall_ms(),
                 .listener_users = from.client.listener->users});
+  if (step.outcome == sasl_outcome::accepted && step.login.origin == login_origin::stored &&
+      !accepts_stored_passwords(from.client))
+    if (const auto* row = book_->tokens.find(step.login.user); row && !row->passwords.empty()) {
+      step = sasl_step::wrong_password(row->name); // The client must not learn that it was right.
+      step.reason = "the listener has no SCRAM, and accepts only its own users";
+    }
   if (step.outcome == sasl_outcome::accepted)
     if (const auto why = log_in(from, step.login))
       step = sasl_step::refusal(step.login.user, *why);

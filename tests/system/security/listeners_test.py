@@ -159,6 +159,16 @@ class Protocols(harness.Test):
         self.assert_logged("offers only PLAIN", self.node)
         self.assertNotIn("sesame", self.node.log())
 
+    def test_a_listener_with_its_own_users_and_no_scram_refuses_stored_passwords(self):
+        opened, guarded = (address_of(self.node, name) for name in ("PLAINTEXT", "SASL_PLAINTEXT"))
+        password = {"LANCE_PASSWORD": "bob-s-secret"}
+        told = harness.lnc("user", "set", "bob", "--from", "-", server=opened, stdin=b"bob-s-secret\n")
+        self.assertEqual(told.code, 0, told)
+        self.assertIsNone(brokers_at(guarded, "security.protocol=SASL_PLAINTEXT", *PLAIN, "sasl.username=bob",
+                                     "sasl.password=bob-s-secret", seconds=2))
+        self.assertNotEqual(harness.lnc("--user", "bob", "topic", "list", server=guarded, env=password).code, 0)
+        self.assert_logged("only its own users", self.node)
+
     def test_lwp_needs_a_login_on_a_listener_with_sasl(self):
         opened, guarded = (address_of(self.node, name) for name in ("PLAINTEXT", "SASL_PLAINTEXT"))
         with connect(opened) as client:
@@ -171,6 +181,36 @@ class Protocols(harness.Test):
         words, password = ("--user", "ann", "topic", "list"), {"LANCE_PASSWORD": "sesame"}
         self.assertEqual(harness.lnc(*words, server=guarded, env=password).code, 0)
         self.assertIn("has no SASL", harness.lnc(*words, server=opened, env=password).errors)
+
+
+class Subjects(harness.Test):
+    def test_a_certificate_that_no_rule_maps_is_not_anonymous(self):
+        root = harness.temp_dir()
+        made = certificates.Certificates(root)
+        authority = made.authority("ca")
+        for name in ("server", "client", "guest"):
+            made.make(name, authority)
+        enabled = "[auth]\nenabled = true\nauthorizer = "
+        for auth in ("", enabled + '"none"\n', enabled + '"kafka"\nsuper_users = "User:ANONYMOUS;User:client"\n',
+                     enabled + '"kafka"\nallow_if_no_acl = true\n'):
+            with self.subTest(auth=auth), harness.Broker(
+                    f'{auth}[tls]\ncert = "{root}/server.crt"\nkey = "{root}/server.key"\nca = "{root}/ca.crt"\n'
+                    "principal_rules = 'RULE:^.*CN=(client).*$/$1/'\n"
+                    '[listener.SSL]\nbind = "127.0.0.1:0"\nclient_auth = "required"\n',
+                    addresses=False, args=["--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]) as node:
+                address = address_of(node, "SSL")
+                for name, is_served in (("client", True), ("guest", False)):
+                    told = harness.lnc("--timeout", "20s" if is_served else "2s", "topic", "create", name, server=address, env={
+                        "LANCE_TLS_CA": f"{root}/ca.crt", "LANCE_TLS_CERT": f"{root}/{name}.crt",
+                        "LANCE_TLS_KEY": f"{root}/{name}.key"})
+                    self.assertEqual(told.code == 0, is_served, told)
+                    sent = subprocess.run(
+                        ["kcat", "-P", "-t", "client", "-b", address, "-Xsecurity.protocol=SSL",
+                         f"-Xssl.ca.location={root}/ca.crt", f"-Xssl.certificate.location={root}/{name}.crt",
+                         f"-Xssl.key.location={root}/{name}.key",
+                         f"-Xmessage.timeout.ms={20_000 if is_served else 2_000}"],
+                        input=b"record", capture_output=True, check=False)
+                    self.assertEqual(sent.returncode == 0, is_served, sent.stderr)
 
 
 if __name__ == "__main__":
