@@ -15,15 +15,16 @@ namespace {
 bool is_printable_setting(std::string_view name) {
   return name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.") == std::string::npos &&
          is_one_of(name.substr(0, name.find('.')),
-                   {"advertised",  "allow",       "alter",    "authorizer", "auto",
-                    "broker",      "compression", "config",   "confluent",  "connections",
-                    "controller",  "create",      "default",  "delegation", "delete",
-                    "group",       "inter",       "listener", "listeners",  "log",
-                    "max",         "message",     "metadata", "metric",     "min",
-                    "node",        "num",         "offsets",  "port",       "principal",
-                    "process",     "quota",       "remote",   "replica",    "sasl",
-                    "security",    "share",       "socket",   "ssl",        "super",
-                    "transaction", "unclean",     "zookeeper"});
+                   {"advertised",  "allow",       "alter",         "authorizer", "auto",
+                    "background",  "broker",      "compression",   "config",     "confluent",
+                    "connections", "controller",  "create",        "default",    "delegation",
+                    "delete",      "fetch",       "group",         "inter",      "leader",
+                    "listener",    "listeners",   "log",           "max",        "message",
+                    "metadata",    "metric",      "min",           "node",       "num",
+                    "offsets",     "port",        "principal",     "process",    "producer",
+                    "queued",      "quota",       "remote",        "replica",    "request",
+                    "sasl",        "security",    "share",         "socket",     "ssl",
+                    "super",       "transaction", "transactional", "unclean",    "zookeeper"});
 }
 
 // Returns the number of the first line whose backslash appends another setting to it, or 0.

@@ -27,6 +27,8 @@ users_of_modules(const std::vector<runtime::jaas_config>& modules) {
     if (name.empty() || password.empty() || (name + password).find('\0') != std::string::npos)
       return tl::unexpected<std::string>{
           "has a user whose name or password is empty or has a zero character"};
+    if (name == "ANONYMOUS" || name == "*")
+      return tl::unexpected{"has the user " + name + ", whose name is reserved in ACLs: rename it"};
     users.push_back({name, password});
   }
   return users;

@@ -102,6 +102,8 @@ void secure_client_listener(translation& to, const loaded& own, listener_section
     to.settings.reject("ssl.keystore.location", "is missing, but " + listener.name +
                                                     " uses TLS: name a PKCS#12 or PEM file");
   listener.certificates = take_client_auth(to.settings, listener);
+  if (own.values.tls.require_client_cert)
+    listener.certificates = client_auth::required;
   if (listener.certificates == client_auth::none)
     return;
   take_trust_store(to, listener);
@@ -166,9 +168,12 @@ void translate_shared_tls(translation& to, const loaded& own,
       settings.reject(versions, "must include TLSv1.2 or TLSv1.3");
   }
   const auto suites = take_shared(to, listeners, "ssl.cipher.suites");
-  if (settings.has(suites) && own.values.tls.ciphers.empty() && own.values.tls.ciphersuites.empty())
-    settings.reject(suites, "has Java's names: set LANCE_TLS_CIPHERS and LANCE_TLS_CIPHERSUITES "
-                            "to OpenSSL's, which `openssl ciphers -convert NAME` prints");
+  // Each of the two keys limits one version of TLS.
+  if (settings.has(suites) &&
+      (own.values.tls.ciphers.empty() || own.values.tls.ciphersuites.empty()))
+    settings.reject(suites,
+                    "has Java's names: set both LANCE_TLS_CIPHERS and LANCE_TLS_CIPHERSUITES "
+                    "to OpenSSL's, which `openssl ciphers -convert NAME` prints");
   std::erase_if(listeners, [](const listener_section& each) {
     return each.has_sasl() || (each.certificates != client_auth::requested &&
                                each.certificates != client_auth::required);

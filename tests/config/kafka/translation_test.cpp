@@ -165,6 +165,10 @@ TEST_CASE("Kafka's configuration: stores, users and the authorizer") {
   CHECK(values.listeners.at(0).certificates == client_auth::none);
   CHECK(values.listeners.at(1).certificates == client_auth::required);
   CHECK(values.listeners.at(1).secrets.ca_password_file == "/etc/kafka/secrets/t");
+  for (const auto& each : valid(with(secured(), {"KAFKA_SSL_CLIENT_AUTH=none", "LANCE_TLS_CA=/ca",
+                                                 "LANCE_TLS_REQUIRE_CLIENT_CERT=true"}))
+                              .listeners)
+    CHECK(each.certificates == client_auth::required);
   CHECK(valid(with(secured(), {"LANCE_AUTH_ACL=/rules"})).auth.authorizer ==
         authorizer_kind::lance);
   const auto strict = translated(
@@ -215,6 +219,10 @@ TEST_CASE("Kafka's configuration: what cannot be honoured stops the start") {
       {{"KAFKA_LOG_CLEANER_ENABLE=false"}, "cleanup.policy"},
       {{"KAFKA_CONFIG_PROVIDERS=env", "KAFKA_SSL_KEY_PASSWORD=${env:A}"}, "config.providers"},
       {with(secured(), {"KAFKA_SSL_CIPHER_SUITES=A"}), "LANCE_TLS_CIPHERS"},
+      {with(secured(), {"KAFKA_SSL_CIPHER_SUITES=A", "LANCE_TLS_CIPHERSUITES=B"}), "set both"},
+      {with(secured(), {"KAFKA_LISTENER_NAME_SASL__SSL_PLAIN_SASL_JAAS_CONFIG=" +
+                        plain_module("user_ANONYMOUS=\"a\";")}),
+       "reserved"},
       {with(secured(), {"KAFKA_SASL_SERVER_CALLBACK_HANDLER_CLASS=a"}), "Java classes"},
       {combined("C:SASL_PLAINTEXT,IN:PLAINTEXT"), "only by certificates"},
       {combined("C:SSL,IN:PLAINTEXT"), "mutual TLS"}};
