@@ -8,6 +8,7 @@
 #include "cluster/metadata/topic_retention.hpp"
 #include "runtime/formats.hpp"
 #include "wire/remote_settings.hpp"
+#include "wire/retention_rule.hpp"
 #include "wire/topic_defaults.hpp"
 
 namespace lance::cluster {
@@ -94,8 +95,14 @@ with_defaults(const topic_facts& facts, const topic_policy* current,
   };
   const bool inherits_cleanup = inherits("cleanup.policy");
   // A default size has Kafka's meaning, whichever client asks for it (with_retention_rule()).
-  request.kafka_errors = request.kafka_errors || inherits(wire::retention_bytes_setting);
+  const bool inherits_size = inherits(wire::retention_bytes_setting);
+  request.kafka_errors = request.kafka_errors || inherits_size;
   wire::fill_defaults(policy, facts.defaults.values);
+  // That function would take a default that equals the topic's size for a tool's write-back.
+  if (inherits_size && current != nullptr && !wire::names_retention_rule(current->settings) &&
+      !wire::names_retention_rule(policy.settings) && wire::has_kafka_size_limit(policy.settings) &&
+      !facts.default_retention_rule.empty())
+    wire::set(policy.settings, wire::retention_rule_setting, facts.default_retention_rule);
   if (inherits_cleanup)
     policy.compact = wire::is_compacted(policy.settings) ? std::optional{true} : std::nullopt;
   if (current == nullptr) {

@@ -93,6 +93,14 @@ TEST_CASE_METHOD(inheriting_topics, "inherited settings: a topic's own value sta
   CHECK(age("copy") == 70);
 }
 
+TEST_CASE_METHOD(inheriting_topics, "inherited settings: a default size is always a lower limit") {
+  nodes({keeping(70, {{"retention.bytes", "3000000"}})});
+  change({.max_bytes = GENERATE(3'000'000U, 6'000'000U)});
+  CHECK_FALSE(wire::keeps_at_least(row().policy.settings));
+  change({.settings = {{"retention.bytes", "inherit"}}});
+  CHECK(wire::keeps_at_least(row().policy.settings));
+}
+
 TEST_CASE_METHOD(inheriting_topics, "inherited settings: a disputed policy removes nothing") {
   create("tiered", {.settings = {{"remote.storage.enable", "true"}}});
   const auto compacting = keeping(70, {{"cleanup.policy", "compact"}});
