@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "actors/messages/topic_directory.hpp"
 #include "cluster/groups/gap_book.hpp"
+#include "cluster/groups/group.hpp"
 #include "wire/group_commands.hpp"
 
 namespace lance::actors {
@@ -27,8 +29,9 @@ struct gap_summary {
 inline constexpr std::uint64_t gap_warning_ms = 86'400'000;
 
 [[nodiscard]] wire::group_gap shown_gap(const cluster::gap& one, const topic_directory& topics);
-/// `group` describes the owner of the book.
+/// `group` describes the owner of the book and of the events.
 [[nodiscard]] gap_summary summary_of(const cluster::gap_book& book,
+                                     std::span<const cluster::stored_event> events,
                                      const wire::group_description& group,
                                      const topic_directory& topics, std::uint64_t now_ms);
 

@@ -5,6 +5,7 @@
 
 #include "actors/clients/change_authors.hpp"
 #include "actors/groups/group_log.hpp"
+#include "cluster/groups/undo_rules.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/log.hpp"
 #include "runtime/shell_word.hpp"
@@ -37,40 +38,6 @@ bool ends_group(const stored_event& event) noexcept {
   return event.kind == group_event_kind::deleted && event.topic.empty();
 }
 
-// `holds` gets the record numbers from before the reset, from after it, and of now.
-bool any_moved_partition(const stored_event& reset, const group_state& group, const auto& holds) {
-  return std::ranges::any_of(reset.offsets, [&](const cluster::event_offset& each) {
-    const auto& former = each.former.record;
-    const auto now = group.record_at(each.former.at);
-    return former && now && former->value != each.end && holds(former->value, each.end, *now);
-  });
-}
-
-bool was_undone(const stored_event& event, std::span<const stored_event> all) {
-  return std::ranges::any_of(all, [&](const stored_event& later) {
-    return later.number > event.number && later.undoes && !later.offsets.empty() &&
-           std::ranges::count(event.offsets, later.offsets.front().former.at,
-                              [](const auto& each) { return each.former.at; }) > 0;
-  });
-}
-
-// After an undo, the next one reverts an earlier reset, but only one that is still in effect
-// exactly: a command that is pasted twice must not rewind the group by weeks.
-const stored_event* undo_target(const cluster::group_table& table, const std::string& name) {
-  const auto* last = table.events().last_with_offsets(name);
-  const auto* group = table.find(name);
-  if (last == nullptr || !last->undoes)
-    return last;
-  const auto events = table.events().of(name);
-  const auto earlier = std::find_if(events.rbegin(), events.rend(), [&](const stored_event& each) {
-    return group != nullptr && each.kind == group_event_kind::reset && !each.undoes &&
-           any_moved_partition(each, *group, [](auto, auto, auto) { return true; }) &&
-           !any_moved_partition(each, *group,
-                                [](auto, auto after, auto now) { return now != after; });
-  });
-  return earlier == events.rend() ? nullptr : &*earlier;
-}
-
 // A producer that creates its deleted topic again gets the default number of partitions.
 bool has_narrower_successor(const stored_event& event, const topic_directory& topics) {
   const auto successor = topics.find(event.topic);
@@ -78,15 +45,12 @@ bool has_narrower_successor(const stored_event& event, const topic_directory& to
          !topics.log_of({*successor, event.offsets.back().former.at.partition});
 }
 
-// A leader that has restarted cannot tell what it has sent, so the gaps of a return may not warn.
-bool has_certain_gaps(const group_state& group, const stored_event& since) {
-  const auto is_unchecked = [&](const cluster::event_offset& each) {
-    const auto* mark = group.gaps.find(each.former.at);
-    return mark != nullptr && mark->is_new;
-  };
-  return !group.offsets.empty() && std::ranges::none_of(since.offsets, is_unchecked) &&
-         std::ranges::none_of(group.gaps.gaps(), [](const auto* each) {
-           return each->certainty == wire::gap_certainty::likely_read;
+// Returns whether the gaps of a group that has returned are known.
+bool has_checked_return(const group_state& group, const stored_event& since) {
+  return !group.offsets.empty() &&
+         std::ranges::none_of(since.offsets, [&](const cluster::event_offset& each) {
+           const auto* mark = group.gaps.find(each.former.at);
+           return mark != nullptr && mark->is_new;
          });
 }
 
@@ -279,7 +243,7 @@ bool group_log::is_open(const stored_event& event, std::uint64_t now_ms) const {
   }
   case group_event_kind::expired: // After the return, the gaps say what the group has missed.
     return has_unread && table_.events().last_with_offsets(event.group) == &event &&
-           !(event.resumed && group != nullptr && has_certain_gaps(*group, event));
+           !(event.resumed && group != nullptr && has_checked_return(*group, event));
   case group_event_kind::topic_deleted:
     return (has_unread || has_narrower_successor(event, topics_)) &&
            std::ranges::none_of(events, [&](const auto& each) {
@@ -288,6 +252,18 @@ bool group_log::is_open(const stored_event& event, std::uint64_t now_ms) const {
   default:
     return false;
   }
+}
+
+void group_log::add_possible_commit(lag_slice::event& reset) const {
+  const auto& event = reset.stored;
+  reset.committers = committers_.of(event.group);
+  if (reset.committers.empty() || event.unread == 0 || event.repeated > 0)
+    return;
+  reset.members = readers_.of(event.group);
+  for (const auto& [former, end, existed] : event.offsets)
+    if (const auto log = topics_.log_of(former.at);
+        log && former.record && former.record->value < end)
+      reset.skipped.emplace_back(*log, cluster::gap_range{former.record->value, end});
 }
 
 void group_log::add_events(lag_slice& to) const {
@@ -299,7 +275,9 @@ void group_log::add_events(lag_slice& to) const {
       if (each.noted ? !open : ++uncounted > counted_events_max)
         continue;
       auto& added = to.events.emplace_back(lag_slice::event{each, shown_event(each), {}, open});
-      if (each.noted || each.kind != group_event_kind::topic_deleted)
+      if (!each.noted && each.kind == group_event_kind::reset)
+        add_possible_commit(added);
+      if (each.noted || (each.kind != group_event_kind::topic_deleted && added.skipped.empty()))
         added.stored.offsets = std::vector<cluster::event_offset>{};
       if (!each.noted && has_former_offsets(each.kind) && each.kind != group_event_kind::reset)
         added.partitions = former_offsets(each);

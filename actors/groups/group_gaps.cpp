@@ -16,28 +16,35 @@ std::uint64_t gap_clock_ms() {
   return runtime::real_clock{}.wall_ns() / ms_in_ns;
 }
 
-// Returns whether the last two events have moved the group forward in a partition of this commit,
-// within minutes of each other, and since the last rebalance, which was `quiet_ms` ago.
+// Returns whether the last events were the commits of a consumer that assigns itself. They have
+// moved the group forward in a partition of this commit, within minutes of each other, and since
+// the last rebalance, which was `quiet_ms` ago. An operator does that too, but only a few times,
+// and does not fetch the records first (find_commits_among_resets()).
 bool keeps_advancing(std::span<const cluster::stored_event> events,
                      const wire::commit_classic_group_request& asked, std::uint64_t quiet_ms) {
   constexpr std::uint64_t apart_ms_max = 900'000;
-  if (events.size() < 2)
-    return false;
-  const auto advances = [&](const cluster::stored_event& event) {
-    return event.kind == wire::group_event_kind::reset && event.repeated == 0 && !event.undoes &&
-           std::ranges::count(event.offsets, asked.offsets.front().at,
-                              [](const auto& each) { return each.former.at; }) > 0;
-  };
-  const auto last = events.last(2);
-  const auto now_ms = std::max(gap_clock_ms(), last[0].time_ms);
-  return std::ranges::all_of(last, advances) && last[1].time_ms <= last[0].time_ms + apart_ms_max &&
-         now_ms - last[0].time_ms < quiet_ms;
+  constexpr std::size_t fetched_min = 2;
+  constexpr std::size_t operators_max = 8;
+  const auto now_ms = gap_clock_ms();
+  std::size_t advances = 0;
+  std::size_t fetched = 0;
+  for (auto event = events.rbegin(); event != events.rend(); ++event, ++advances) {
+    if (event->kind != wire::group_event_kind::reset || event->repeated > 0 || event->undoes ||
+        now_ms - std::min(now_ms, event->time_ms) >= quiet_ms ||
+        (advances > 0 && std::prev(event)->time_ms > event->time_ms + apart_ms_max) ||
+        std::ranges::count(event->offsets, asked.offsets.front().at,
+                           [](const auto& each) { return each.former.at; }) == 0)
+      break;
+    fetched += event->unread == 0 && event->partial ? 1 : 0;
+  }
+  return fetched >= fetched_min || advances >= operators_max;
 }
 
 } // namespace
 
 void group_log::start_gaps() {
   readers_.expire(now_ns_);
+  committers_.expire(now_ns_);
   if (!journal_.leads() || table_.tracks_gaps() || gap_entries_ > 0 ||
       runtime::level_of(settings_.formats) < runtime::group_gaps_level)
     return;
@@ -70,7 +77,8 @@ void group_log::add_gaps(lag_slice::group& to,
                          const cluster::group_table::group_state& group) const {
   if (!table_.tracks_gaps() || group.origin.is_copy())
     return;
-  to.gaps = summary_of(group.gaps, to.description, topics_, gap_clock_ms());
+  to.gaps = summary_of(group.gaps, table_.events().of(group.row.name), to.description, topics_,
+                       gap_clock_ms());
   std::uint64_t deleted_records = 0;
   for (const auto& each : table_.events().of(group.row.name))
     if (each.kind == wire::group_event_kind::deleted && each.topic.empty())

@@ -200,6 +200,7 @@ class group_log final : public state_machine {
   void list_events(wire::group_description& to, const visible_names& visible,
                    bool with_former) const;
   [[nodiscard]] bool is_open(const cluster::stored_event& event, std::uint64_t now_ms) const;
+  void add_possible_commit(lag_slice::event& reset) const;
   void add_events(lag_slice& to) const;
   void announce_event(const cluster::event_noted& entry);
 
@@ -355,6 +356,8 @@ class group_log final : public state_machine {
   std::uint64_t topics_version_ = 1; ///< counts the changes of the topics
   past_subscriptions past_subscriptions_;
   recent_readers readers_;
+  /// The addresses from which Kafka's requests have reset a group, as tags without a client id.
+  recent_readers committers_;
   group_memory memory_;
   std::size_t writing_bytes_ = 0; ///< the memory of offsets on their way into the table
   /// Below format level 4 only the coordinator knows which groups Kafka's clients committed last.

@@ -177,8 +177,11 @@ void group_log::store_commit(const reply_address& to,
     std::ranges::replace(codes, error_code::none, error_code::invalid_request);
     return reply_codes(to, codes);
   }
-  if (is_reset(asked))
+  if (is_reset(asked)) {
     planned = as_reset(std::move(planned), who);
+    if (who != nullptr)
+      committers_.note(asked.group, wire::tag_of_reader({}, who->address), now_ns_);
+  }
   note_committer(asked.group, cluster::committer_kind::kafka);
   write_counted(
       *std::move(planned), [this, to, owner, judged = std::move(codes)](const auto& what) {

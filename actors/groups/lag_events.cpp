@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "actors/groups/lag_gaps.hpp"
 #include "client/admin/node_reports.hpp"
 #include "client/admin/retention.hpp"
 #include "client/records/units.hpp"
@@ -166,6 +167,7 @@ lag_events::findings lag_events::look(std::vector<lag_slice::event> events,
     if (!each.stored.noted && each.stored.kind == group_event_kind::topic_deleted)
       deleted_topics.insert(each.stored.topic);
   const auto deletions = ask_deletions(server, deleted_topics);
+  find_commits_among_resets(events, server);
   findings found;
   std::map<std::string, std::vector<wire::warning>> warnings;
   for (auto& each : events) {

@@ -105,7 +105,35 @@ void follow_jump(cluster::gap_question& asked, cluster::gap_check& check,
   check.beyond = false;
 }
 
+bool has_fetched(const lag_slice::event& reset, cluster::gap_range skipped,
+                 std::span<const wire::sent_range> sent) {
+  const auto address_of = [](wire::reader_tag tag) { return static_cast<std::uint32_t>(tag); };
+  cluster::gap_check fetched;
+  for (const auto& each : sent)
+    if (std::ranges::count(reset.committers, address_of(each.reader), address_of) > 0 &&
+        std::ranges::count(reset.members, each.reader) == 0)
+      cluster::add_read(fetched, {each.first, each.end});
+  return cluster::without(skipped, fetched.read).empty();
+}
+
 } // namespace
+
+void find_commits_among_resets(std::vector<lag_slice::event>& events, client::admin& server) {
+  leader_answers leaders{server};
+  for (auto& event : events) {
+    if (event.skipped.empty())
+      continue;
+    if (std::ranges::all_of(event.skipped, [&](const auto& each) {
+          const auto* sent = leaders.sent(each.first);
+          return sent != nullptr && has_fetched(event, each.second, *sent);
+        })) {
+      event.stored.unread = 0;
+      event.stored.partial = true;
+    } else {
+      event.stored.offsets.clear();
+    }
+  }
+}
 
 lag_gaps::lag_gaps(lag_slice& slice) {
   for (auto& each : slice.groups)

@@ -51,4 +51,8 @@ class lag_gaps {
   std::map<place, std::uint64_t> next_records_;
 };
 
+/// Asks the leaders whether a consumer has fetched all that a reset has skipped. The count of such
+/// an event becomes unknown, and the other resets lose their offsets. The call blocks.
+void find_commits_among_resets(std::vector<lag_slice::event>& events, client::admin& server);
+
 } // namespace lance::actors

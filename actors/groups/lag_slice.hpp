@@ -36,13 +36,18 @@ struct lag_slice {
   };
   /// The event is still to be counted, or health names it. Its group may be gone.
   struct event {
-    cluster::stored_event stored; ///< Only a deleted topic that is not counted has its offsets.
+    cluster::stored_event stored; ///< It has its offsets only if the look needs them.
     wire::group_event shown;
     /// The records after these offsets are to be counted.
     std::vector<wire::group_partition_info> partitions;
     bool is_open = false;
     /// The deleted topic exists again, with only so many partitions. Otherwise the value is 0.
     std::size_t successor_partitions = 0;
+    /// A reset over these ranges may be the commit of a consumer that assigns itself. That consumer
+    /// has the address of one of the `committers`, and is none of the group's recent `members`.
+    std::vector<std::pair<log_id, cluster::gap_range>> skipped{};
+    std::vector<wire::reader_tag> committers{};
+    std::vector<wire::reader_tag> members{};
   };
 
   /// A slice ends with the group that takes it beyond this size.

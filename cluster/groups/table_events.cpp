@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/groups/group_table.hpp"
+#include "cluster/groups/undo_rules.hpp"
 
 namespace lance::cluster {
 
@@ -38,11 +39,33 @@ bool restores_former(const stored_event& last, const offsets_reset& entry) {
   return restored == std::ssize(entry.offsets);
 }
 
-bool is_untouched_reset(const stored_event& event, const group_table::group_state& group) {
-  return event.kind == group_event_kind::reset &&
-         std::ranges::all_of(event.offsets, [&](const event_offset& each) {
-           return !each.existed || group.record_at(each.former.at) == each.end;
-         });
+// Returns the parts of the listed gaps that lie in the range. A merged gap has no exact parts.
+std::vector<gap> gaps_within(const gap_book& book, topic_partition at, gap_range range) {
+  std::vector<gap> parts;
+  for (const auto* each : range.first < range.end ? book.gaps() : std::vector<const gap*>{}) {
+    const gap_range part{std::max(range.first, each->range.first),
+                         std::min(range.end, each->range.end)};
+    if (each->at == at && !each->is_merged() && part.first < part.end)
+      parts.emplace_back(*each).range = part;
+  }
+  return parts;
+}
+
+// A consumer has fetched the records that the event seemed to skip.
+void doubt_skipped(gap_book& book, const stored_event& event) {
+  const auto pages = book.pages();
+  if (pages.empty())
+    return;
+  gap_page changed{book.resets(), pages.front().closed};
+  for (const auto& [former, end, existed] : event.offsets)
+    for (auto part :
+         gaps_within(book, former.at, {former.record ? former.record->value : end, end}))
+      if (part.cause == gap_cause::reset) {
+        changed.closed.erase(part.at, part.range);
+        part.certainty = gap_certainty::likely_read;
+        changed.closed.add(std::move(part));
+      }
+  book.restore(changed);
 }
 
 void add_replaced(stored_event& to, const group_table::group_state& group,
@@ -55,12 +78,16 @@ void add_replaced(stored_event& to, const group_table::group_state& group,
     const bool comparable = from && one.record && !one.is_negative();
     if (!to.truncated)
       to.offsets.push_back({existed ? known->second : partition_offset{one.at, byte_offset{}},
-                            comparable ? one.record->value : from.value_or(0), existed});
+                            one.record && !one.is_negative() ? one.record->value : from.value_or(0),
+                            existed});
     if (comparable) {
-      // The group has read, or missed, the records that an earlier reset has rewound.
+      // The group has read the records that an earlier reset has rewound, unless they are gaps.
       const auto* mark = group.gaps.find(one.at);
       const auto reached = std::max(*from, mark == nullptr ? 0 : mark->settled);
       to.unread += one.record->value - std::min(one.record->value, reached);
+      for (const auto& part :
+           gaps_within(group.gaps, one.at, {*from, std::min(reached, one.record->value)}))
+        to.unread += part.range.end - part.range.first;
       to.repeated += *from - std::min(one.record->value, *from);
     } else if (existed && !is_same_position(known->second, one)) {
       to.partial = true;
@@ -112,14 +139,12 @@ void group_table::note_reset(const group_state& of, const offsets_reset& entry) 
   // A command that is run twice must not replace the offsets that its first run has saved.
   if (!changes)
     return;
+  const auto* target = undo_target(*this, entry.group);
   stored_event event{.group = entry.group,
                      .kind = group_event_kind::reset,
                      .by = entry.by,
                      .time_ms = entry.time_ms,
-                     .undoes = std::ranges::any_of(events_.of(entry.group), [&](const auto& each) {
-                       return !each.undoes && (&each == last || is_untouched_reset(each, of)) &&
-                              restores_former(each, entry);
-                     })};
+                     .undoes = target != nullptr && restores_former(*target, entry)};
   add_replaced(event, of, entry);
   events_.age(entry.time_ms);
   add_event(std::move(event));
@@ -171,8 +196,16 @@ result<> group_table::change(const event_noted& entry) {
   }
   events_.change(seen.group, seen.number, [&](stored_event& event) {
     event.noted = true;
-    if (event.kind == group_event_kind::reset)
-      return;
+    if (event.kind == group_event_kind::reset) {
+      // Only a look that has found a consumer's fetches returns the offsets of a reset.
+      const auto group = groups_.find(seen.group);
+      if (seen.offsets.empty() || seen.offsets.size() != event.offsets.size() ||
+          group == groups_.end())
+        return;
+      gap_bytes_ -= group->second.gaps.memory_bytes();
+      doubt_skipped(group->second.gaps, event);
+      gap_bytes_ += group->second.gaps.memory_bytes();
+    }
     event.by = seen.by;
     event.unread = seen.unread;
     event.partial = seen.partial;

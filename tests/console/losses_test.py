@@ -169,12 +169,38 @@ class SeveralResets(Losses):
         self.assertEqual(self.offsets(), {0: 30, 1: 30})
         wait_for(lambda: self.problems("group_reset"), equals=[], seconds=SECONDS, every=1)
 
-    def test_a_consumer_that_assigns_itself_does_not_keep_resetting(self):
+    def test_each_of_a_few_skips_by_kafkas_tool_is_an_event(self):
         self.write(30)
         self.read(1)
-        for offset in range(2, 12):
-            self.reset_with_kafkas_tool({0: offset})  # The request is that of such a consumer.
+        for offset in range(2, 14):
+            self.reset_with_kafkas_tool({0: offset})  # The request is also that of a consumer.
+        self.assertEqual(len(self.group()["events"]), 8)
+
+    def test_the_commits_of_a_consumer_that_assigns_itself_raise_no_warning(self):
+        self.write(1)
+        self.read(1)
+        self.write(30)
+        with contextlib.closing(kafka().Consumer(self.stage.settings | {
+                "group.id": "billing", "client.id": "job", "enable.auto.commit": False})) as job:
+            job.assign([kafka().TopicPartition("orders", 0)])
+            for offset in (11, 21, 31):
+                self.assertEqual(len(job.consume(10, SECONDS)), 10)
+                job.commit(offsets=[kafka().TopicPartition("orders", 0, offset)], asynchronous=False)
+                wait_for(lambda: {each["likely_read"] for each in self.group()["gaps"]}, equals={True},
+                         seconds=SECONDS, every=1)
+                self.assertEqual(self.problems("group_reset"), [])
         self.assertEqual(len(self.group()["events"]), 2)
+
+    def test_two_deletions_of_offsets_are_undone_in_turn(self):
+        for partition in (0, 1):
+            self.write(5, partition)
+        self.read(10)
+        for partition in (0, 1):
+            request = raw.text("billing") + struct.pack(">i", 1) + raw.text("orders") + struct.pack(">ii", 1, partition)
+            self.assertEqual(raw.ask(self.stage.cluster[1].address(), OFFSET_DELETE, 0, request).take("h"), (0,))
+        for _ in range(2):
+            self.stage.lnc("group", "reset", "billing", "--undo")
+        self.assertEqual(self.offsets(), {0: 5, 1: 5})
 
     def test_deleted_offsets_are_an_event_and_the_jump_is_a_gap(self):
         self.write(10)
@@ -203,18 +229,15 @@ class Expiry(Losses):
         wait_for(self.gaps, equals=[(0, 10, first)], seconds=SECONDS, every=1)
         self.warning("group_missed_records")
 
-    def test_the_warning_stays_if_the_leader_cannot_tell_what_was_read(self):
+    def test_a_return_at_the_end_warns_although_the_leader_has_restarted(self):
         self.write(10)
         self.serve(10)
+        wait_for(self.stage.cluster[1].log, lambda log: "event=group_event_recorded" in log, seconds=SECONDS, every=1)
         self.write(50)
-        self.warning("group_expired")
         self.stage.cluster[1].restart()
         self.resume_at_latest()
         self.stage.keep_reading("billing", "orders")
-        wait_for(self.gaps, seconds=SECONDS, every=1)
-        looked = self.group()["recent"][-1]["age_ms"]
-        wait_for(lambda: self.group()["recent"][-1]["age_ms"] > looked + 12_000, every=1)
-        self.assertTrue(self.problems("group_expired"))
+        self.assertIn("ecords 10 to", self.warning("group_missed_records")["cause"])
 
 
 class NarrowerTopic(Losses):

@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/groups/gap_questions.hpp"
+#include "cluster/groups/undo_rules.hpp"
 
 using namespace lance;
 using namespace lance::cluster;
@@ -67,6 +68,40 @@ TEST_CASE_METHOD(event_scene, "events: a reset keeps the previous offsets, also 
   CHECK(table.find("g")->gaps.records() == 0);
   reset({position(40)}); // The same reset harms again.
   CHECK_FALSE(last().undoes);
+}
+
+TEST_CASE_METHOD(event_scene, "events: a skip that is repeated after its undo counts again") {
+  for (int run = 0; run < 2; ++run) {
+    reset({position(180)});
+    CHECK(last().unread == 80);
+    reset({position(100)});
+    CHECK(last().undoes);
+  }
+}
+
+TEST_CASE_METHOD(event_scene, "events: an undo reverts one reset, and hides no other") {
+  reset({position(0)});
+  reset({position(180)});
+  reset({position(0)});
+  const auto events = table.events().of("g");
+  CHECK((!was_undone(events[0], events) && was_undone(events[1], events)));
+  CHECK(undo_target(table, "g") == events.data());
+  reset({position(100)});
+  CHECK(last().undoes);
+  reset({position(180)});
+  reset({position(0)});
+  CHECK_FALSE(last().undoes);
+}
+
+TEST_CASE_METHOD(event_scene, "events: a skip over fetched records leaves a doubtful gap") {
+  reset({position(180)});
+  auto seen = last();
+  seen.unread = 0;
+  apply(event_noted{seen});
+  change_coordinator();
+  CHECK(last().unread == 0);
+  REQUIRE(table.find("g")->gaps.records() == 80);
+  CHECK(table.find("g")->gaps.gaps().front()->certainty == gap_certainty::likely_read);
 }
 
 TEST_CASE_METHOD(event_scene, "events: only a full entry is continued by the next") {
