@@ -181,18 +181,20 @@ void word_failure(problem& to, const wire::client_error& error) {
 }
 
 // Returns whether healthy clients get this error, too.
-bool is_expected_error(const wire::client_error& error) noexcept {
+bool is_expected_error(const wire::client_error& error, std::uint64_t now_ms) noexcept {
   // Tools describe a group to learn whether it exists, as `lnc group reset --create` does.
   // Applications make sure of their topics by creating them.
   if ((error.request == "describe_group" && error.code == "UNKNOWN_MEMBER") ||
       error.code == "TOPIC_ALREADY_EXISTS" || error.code == "TOPIC_EXISTS")
     return true;
-  // Each change of leader causes a few of these errors, and a restart changes leaders twice.
+  // Each change of leader causes a few of these errors. A stuck client gets them without pause.
   constexpr std::array<std::string_view, 6> after_election{
       "LEADER_NOT_AVAILABLE", "NOT_LEADER_OR_FOLLOWER",    "FENCED_LEADER_EPOCH",
       "NOT_COORDINATOR",      "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS"};
+  const auto span_ms = error.times.last_ms - error.times.first_ms;
   return std::ranges::count(after_election, std::string_view{error.code}) > 0 &&
-         (error.times.count < 30 || error.times.last_ms < error.times.first_ms + 45'000);
+         (span_ms < 45'000 || error.times.count < span_ms / 1'500 ||
+          error.times.last_ms + 3'000 < now_ms);
 }
 
 bool names_client(const wire::acl& entry, const wire::client_key& client) {
@@ -207,21 +209,18 @@ bool names_client(const wire::acl& entry, const wire::client_key& client) {
   return entry.principal == "User:*";
 }
 
-bool names_group_of(const wire::acl& entry, const wire::client_info& client) {
-  return std::ranges::any_of(client.groups, [&](const std::string& group) {
-    return names_client(entry, {.address = client.key.address, .identity = group});
-  });
-}
-
 bool causes_denial(const wire::acl& entry, const wire::client_info& client) {
   const auto& error = client.last_error;
+  const auto names_group = [&](const std::string& group) {
+    return names_client(entry, {.address = client.key.address, .identity = group});
+  };
   const bool of_cluster = entry.resource == wire::acl_resource::cluster;
   return to_text(entry.resource) == error.resource &&
          (entry.operation == wire::acl_operation::all ||
           to_text(entry.operation) == error.operation) &&
          (of_cluster ||
           matches({.pattern = wire::acl_pattern::match, .name = error.name}, entry)) &&
-         (names_client(entry, client.key) || names_group_of(entry, client));
+         (names_client(entry, client.key) || std::ranges::any_of(client.groups, names_group));
 }
 
 // A DENY comes before every ALLOW, so no grant is proposed.
@@ -316,9 +315,9 @@ std::optional<problem> error_problem(const wire::client_info& client, std::uint6
     made.title += (whole ? " asks for topic " : " asks for a partition of topic ") + error.name +
                   ", which does not exist";
     made.remedy = "Correct the topic and partition in the client, or create the topic.";
-    suggest(whole ? "Create the topic" : "Show its partitions",
+    suggest(whole ? "If the name is right, create the topic" : "Show its partitions",
             lnc_line(whole ? "topic create" : "topic describe", error.name));
-  } else if (lasts && !degraded && error.code != "THROTTLED" && !is_expected_error(error)) {
+  } else if (lasts && !degraded && error.code != "THROTTLED" && !is_expected_error(error, now_ms)) {
     word_failure(made, error);
   } else {
     return std::nullopt;

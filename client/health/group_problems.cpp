@@ -123,11 +123,6 @@ std::string partition_name(const wire::slowest_partition& at) {
   return at.topic + "/" + std::to_string(at.partition);
 }
 
-suggested_command newest_records_command(const wire::slowest_partition& at) {
-  return {"Show the newest records", "lnc consume " + topic_option(at.topic) + " --partition " +
-                                         std::to_string(at.partition) + " --last 20 --format full"};
-}
-
 void explain_hot_partition(problem& to, const wire::slowest_partition& at) {
   const bool hot_key = at.keys && at.keys->has_hot_key();
   if (at.uneven)
@@ -142,7 +137,9 @@ void explain_hot_partition(problem& to, const wire::slowest_partition& at) {
                         "this partition faster."
                       : "Check the keys and the partitioner of the producers, or make the consumer "
                         "of this partition faster.";
-  to.commands.push_back(newest_records_command(at));
+  to.commands.push_back(
+      {"Show the newest records", "lnc consume " + topic_option(at.topic) + " --partition " +
+                                      std::to_string(at.partition) + " --last 20 --format full"});
 }
 
 // Partitions cannot be removed again, and new ones move keys. So they are proposed only if the lag

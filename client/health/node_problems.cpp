@@ -51,7 +51,7 @@ class node_advisor {
  public:
   node_advisor(const cluster_findings& found, const cluster_symptoms& symptoms,
                std::uint64_t now_ms)
-      : found_(found), symptoms_(symptoms.nodes), now_ms_(now_ms) {}
+      : found_(found), symptoms_(symptoms.nodes), groups_(symptoms.groups), now_ms_(now_ms) {}
 
   [[nodiscard]] problem from_finding(const wire::finding& received) const {
     const auto& kind = received.kind;
@@ -72,9 +72,8 @@ class node_advisor {
       made.cause += " " + made.remedy;
       made.remedy = "Repair the target, or the network to it. The tee continues automatically.";
     }
-    // A small cluster cannot have more replicas, but one with an offline node has lost some.
-    if (kind == "few_replicas" && !finding.degraded && !offline_nodes().empty())
-      made.severity = problem_severity::warning;
+    if (kind == "few_replicas" && !finding.degraded && found_.cluster)
+      add_drained_nodes(made);
     if (finding.age_secs)
       made.since_ms = now_ms_ - *finding.age_secs * 1000;
     auto& topics = made.topics.names;
@@ -83,7 +82,8 @@ class node_advisor {
     if (topics.empty())
       for (const auto& each : finding.partitions)
         topics.push_back(each.topic);
-    add_commands(made, row, topics.empty() ? "" : topics.front());
+    const auto named = std::ranges::find_if(topics, wire::valid_topic_name);
+    add_commands(made, row, topics.empty() ? "" : named == topics.end() ? topics.front() : *named);
     const bool internal = std::ranges::any_of(topics, wire::is_internal_log_name);
     // Partitions keep their leaders while the cluster elects a leader for its metadata.
     const bool only_metadata = kind == "no_leader" && topics.size() == 1 && topics[0] == "__meta";
@@ -193,6 +193,16 @@ class node_advisor {
     return made;
   }
 
+  // A small cluster cannot have more replicas, but one with a drained node has given some up.
+  void add_drained_nodes(problem& to) const {
+    for (const auto& node : found_.cluster->nodes)
+      if (node.state == wire::node_state::draining) {
+        to.severity = problem_severity::warning;
+        to.commands.push_back({"If the drained node runs and stays, let it have replicas again",
+                               lnc_line("cluster drain", std::to_string(node.id.value), "--undo")});
+      }
+  }
+
   // A batch may wait for the flush before its own, so a disk explains several times its duration.
   void explain_slow_acks(problem& to, const wire::ack_symptoms& worst) const {
     const bool only_tail = worst.ack_us * 20 < worst.ack_p99_us;
@@ -249,6 +259,11 @@ class node_advisor {
           std::max<std::uint64_t>(1, disk.largest_bytes / disk.largest_partitions / 2 / MiB);
       if (disk.largest_is_tiered) // A limit of this size would delete most of the remote part.
         return free_tiered_topic(to, disk.largest_topic, half);
+      for (const auto& [name, group] : groups_)
+        if (group.lag_ms > 0 && std::ranges::count(group.topics, disk.largest_topic) > 0) {
+          to.cause += " Group " + name + " has not read all of it.";
+          return;
+        }
       to.commands.insert(to.commands.begin(),
                          {"Delete the oldest records of " + disk.largest_topic +
                               ", down to this size for each partition",
@@ -273,18 +288,20 @@ class node_advisor {
       return explain_disk(to);
     }
     const bool of_nodes = row.subject == wire::problem_subject::nodes;
-    if (!of_nodes && row.on_node == wire::node_step::start)
-      to.nodes = offline_nodes();
+    for (const auto& [id, state] : found_.status.peer_states)
+      if (!of_nodes && row.on_node == wire::node_step::start &&
+          state != wire::peer_state::connected)
+        to.nodes.emplace_back(id);
     if (!to.nodes.empty() && row.on_node != wire::node_step::none)
       to.commands.push_back(row.on_node == wire::node_step::check ? doctor_command(to.nodes.front())
                                                                   : start_command(to.nodes));
     const bool named = wire::valid_topic_name(topic);
     const bool needs_name = row.command.line.find('@') != std::string_view::npos;
-    const bool too_few_nodes =
-        (to.kind == "one_disk" || to.kind == "two_replicas") && found_.status.node_count < 3;
+    const bool cannot_grow = (to.kind == "one_disk" || to.kind == "two_replicas") &&
+                             (found_.status.node_count < 3 || !named);
     if (needs_name && of_nodes && !to.nodes.empty())
       to.commands.push_back(command_of(row, std::to_string(to.nodes.front().value)));
-    else if (!row.command.line.empty() && !too_few_nodes &&
+    else if (!row.command.line.empty() && !cannot_grow &&
              (!needs_name || (!of_nodes && (named || topic == default_topic))))
       return to.commands.push_back(command_of(row, topic));
     if (named && to.commands.empty() && !wire::is_internal_log_name(topic))
@@ -305,14 +322,6 @@ class node_advisor {
             (pod.empty() ? "" : "kubectl exec " + pod + " -- ") + "lance doctor"};
   }
 
-  [[nodiscard]] std::vector<node_id> offline_nodes() const {
-    std::vector<node_id> nodes;
-    for (const auto& [id, state] : found_.status.peer_states)
-      if (state != wire::peer_state::connected)
-        nodes.emplace_back(id);
-    return nodes;
-  }
-
   // Returns `POD -n NAMESPACE` if the node's address has the form POD.SERVICE.NAMESPACE.svc.
   [[nodiscard]] std::string pod_of(node_id node) const {
     if (!found_.cluster)
@@ -329,6 +338,7 @@ class node_advisor {
 
   const cluster_findings& found_;
   const std::map<node_id, wire::node_symptoms>& symptoms_;
+  const std::map<std::string, wire::group_symptoms>& groups_;
   const std::uint64_t now_ms_;
 };
 

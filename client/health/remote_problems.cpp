@@ -1,8 +1,8 @@
 #include "client/health/remote_problems.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
+#include <utility>
 
 #include "client/health/node_problems.hpp"
 #include "client/health/restore_problems.hpp"
@@ -134,10 +134,8 @@ class bucket_advisor {
   // Returns the nodes with the greatest value first. A node without a value is not taken.
   std::vector<node_bucket> take(const auto& value_of) {
     std::vector<node_bucket> taken;
-    std::ranges::copy_if(unexplained_, std::back_inserter(taken),
-                         [&](const auto& each) { return value_of(*each.report).has_value(); });
-    std::erase_if(unexplained_,
-                  [&](const auto& each) { return value_of(*each.report).has_value(); });
+    for (const auto& each : std::exchange(unexplained_, {}))
+      (value_of(*each.report).has_value() ? taken : unexplained_).push_back(each);
     std::ranges::stable_sort(taken, std::greater{},
                              [&](const auto& each) { return value_of(*each.report); });
     return taken;

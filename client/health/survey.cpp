@@ -20,13 +20,6 @@ constexpr std::uint64_t long_transaction_ms = 10'000;
 constexpr std::chrono::milliseconds transactions_wait{2'000};
 constexpr std::chrono::milliseconds leaders_wait{2'000};
 
-// After a change of coordinator two nodes report a group for some seconds. The worse report wins.
-void merge_groups(cluster_symptoms& to, std::vector<wire::group_symptoms> groups) {
-  for (auto& group : groups)
-    if (auto& known = to.groups[group.name]; group.status <= known.status)
-      known = std::move(group);
-}
-
 // A new controller knows no leaders until they have reported, and a new topic has none at first.
 bool lacks_only_new_leaders(const std::optional<std::vector<wire::finding>>& findings) {
   const auto may_pass = [](const wire::finding& each) {
@@ -123,7 +116,10 @@ cluster_symptoms ask_symptoms(admin& servers, const wire::symptoms_query& query,
       found.notices.push_back(node + " has left out " +
                               show_count(symptoms->omitted_groups, "more group") +
                               ": see lnc group list");
-    merge_groups(found, std::exchange(symptoms->groups, {}));
+    // After a change of coordinator two nodes report a group for a while. The worse report wins.
+    for (auto& group : std::exchange(symptoms->groups, {}))
+      if (auto& known = found.groups[group.name]; group.status <= known.status)
+        known = std::move(group);
     found.nodes.emplace(report.node, std::move(*symptoms));
   }
   return found;

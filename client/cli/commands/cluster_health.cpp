@@ -114,7 +114,7 @@ exit_code show_health(context& shared, const cluster_picture& picture, deadline 
     object["findings"] = nlohmann::json::parse(wire::encode(seen.findings));
     shared.io.out.put(printable_json(wire::dump(object)) + "\n");
   } else {
-    const auto nodes = picture.status.node_count;
+    const auto nodes = picture.status.healthy_nodes;
     shared.io.out.put(printable(wrong ? "degraded\n" + lines_of(without_advice(seen.findings))
                                       : "healthy: " + std::to_string(nodes) +
                                             (nodes == 1 ? " node\n" : " nodes\n")));

@@ -64,11 +64,35 @@ TEST_CASE("problems: slow acknowledgements are blamed on the follower with the s
   CHECK((cause.kind == "slow_acks" && cause.severity == client::problem_severity::critical));
 }
 
-TEST_CASE("problems: too few replicas warn while a node is offline, also a drained one") {
+TEST_CASE("problems: too few replicas warn while a node is drained") {
   client::cluster_findings found{.findings = {{"few_replicas", "fewer replicas", "", false}}};
+  found.cluster.emplace().nodes = {{.id = node_id{3}}};
   CHECK(client::node_problems(found, {}, 0).at(0).severity == client::problem_severity::advice);
-  found.status.peer_states[3] = wire::peer_state::disconnected;
-  CHECK(client::node_problems(found, {}, 0).at(0).severity == client::problem_severity::warning);
+  found.cluster->nodes[0].state = wire::node_state::draining;
+  const auto drained = client::node_problems(found, {}, 0).at(0);
+  CHECK(drained.severity == client::problem_severity::warning);
+  CHECK(drained.commands.at(0).command == "lnc cluster drain 3 --undo");
+}
+
+TEST_CASE("problems: more replicas are proposed only for a topic that lnc can change") {
+  client::cluster_findings found{.status = {.node_count = 3},
+                                 .findings = {{"two_replicas", "two", "", false, 2, {"0", "a"}}}};
+  CHECK_THAT(client::node_problems(found, {}, 0).at(0).commands.at(0).command,
+             Catch::StartsWith("lnc topic set a "));
+}
+
+TEST_CASE("problems: a full disk proposes no deletion of records that a group waits for") {
+  client::cluster_symptoms seen;
+  auto& disk = seen.nodes[node_id{1}].disk;
+  disk.low_for_ms = disk.largest_partitions = 1;
+  disk.total_bytes = disk.topics_bytes = disk.largest_bytes = 400 * MiB;
+  disk.largest_topic = "orders";
+  CHECK_THAT(client::node_problems({}, seen, 9).at(0).commands.at(0).command,
+             Catch::Contains("--max-bytes"));
+  seen.groups["billing"] = {.topics = {"orders"}, .lag_ms = 60'000};
+  const auto found = client::node_problems({}, seen, 9).at(0);
+  CHECK_THAT(found.cause, Catch::Contains("Group billing has not read"));
+  CHECK(found.commands.size() == 1);
 }
 
 TEST_CASE("problems: a finding of a newer server keeps its words, and gets a command") {
@@ -101,6 +125,9 @@ TEST_CASE("problems: a client does not fail because leaders change, or a group i
   CHECK(client::client_problems(report, false).empty());
   error.times = {50, 50'000, 99'000};
   CHECK(client::client_problems(report, false).at(0).kind == "client_fails");
+  error.times = {30, 0, 99'000}; // Six leaders change every 20 s.
+  CHECK(client::client_problems(report, false).empty());
+  error.times = {50, 50'000, 99'000};
   error.code = "UNKNOWN_MEMBER";
   error.request = "describe_group";
   CHECK(client::client_problems(report, false).empty());
