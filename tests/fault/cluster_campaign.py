@@ -132,11 +132,12 @@ class Run:
             raise AssertionError(f"nothing is acknowledged for {seconds} s")
         self.waits.append(time.monotonic() - began)
 
-    def judge(self):
-        """Ends the load and the nodes; every promise is asked about."""
-        return self.guarded(self._judge)
+    def judge(self, before_comparison=lambda: None):
+        """Ends the load and the nodes; every promise is asked about. `before_comparison` runs after
+        the records were read from all nodes, and before their files are compared."""
+        return self.guarded(self._judge, before_comparison)
 
-    def _judge(self):
+    def _judge(self, before_comparison):
         if self.probe is not None:
             lost, findings = self.probe.finish()
             self.count("lost_by_l1_probe", lost)
@@ -149,6 +150,7 @@ class Run:
         self.test.assertLessEqual(set(told["failures"]), allowed)
         self.test.assertGreater(told["acked"], 20 * self.cycles, "too little load to say anything")
         self.test.assertGreater(self.cycles, 0)
+        before_comparison()
         codes = self.cluster.wait_whole(prefix=self.prefix).stop()
         self.test.assertEqual(set(codes.values()), {0}, f"SIGTERM ended nodes with {codes}")
         self.test.assertEqual(self.cluster.differences(), [])

@@ -52,6 +52,7 @@ CLUSTER_KINDS = {
     "power": ("cluster_power_test.py", "ClusterPower"),
     "room": ("cluster_power_test.py", "ClusterRoom"),
     "disk": ("cluster_disk_test.py", "ClusterDisk"),
+    "files": ("cluster_files_test.py", "ClusterFiles"),
     "net": ("cluster_net_test.py", "ClusterNet"),
     "stream": ("cluster_stream_test.py", "ClusterStream"),
     "clock": ("cluster_clock_test.py", "ClusterClock"),
