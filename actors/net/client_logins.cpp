@@ -207,12 +207,12 @@ void client_logins::log_in_subject(connection& which, caller who) {
   if (!client.subject.empty() && book_->age != cluster_age::unknown) {
     auto login = book_->login_of_subject(client.subject);
     client.subject_refusal = login ? std::string{} : login.error();
-    if (login)
-      who = book_->with_login(std::move(who), *std::move(login));
     // Under the old meaning the subject stays, because a later book may still accept it.
     if (book_->kafka_principals)
       client.subject.clear();
-    if (!login && needs_user_of_subject(*book_, *client.listener)) {
+    if (login) {
+      who = book_->with_login(std::move(who), *std::move(login));
+    } else if (needs_user_of_subject(*book_, *client.listener)) {
       if (!book_->enabled) { // Without authentication no request is checked.
         report_failure(which, {}, client.subject_refusal);
         return which.close();
