@@ -708,7 +708,8 @@ class GroupEvents(harness.Test):
         return self.node.lnc("group", "reset", "billing", *words)
 
     def offset(self, lnc):
-        told = harness.run(lnc, "--server", self.node.server, "--json", "group", "describe", "billing")
+        host, port = self.node.address()
+        told = harness.run(lnc, "--server", f"{host}:{port}", "--json", "group", "describe", "billing")
         return told.json_lines()[0]["partitions"][0]["committed_record"]
 
     def test_a_reset_can_be_undone_after_the_finish(self):
