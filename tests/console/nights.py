@@ -262,6 +262,9 @@ def full_disk(stage):
     stage.lnc("topic", "create", "logs")
     for _ in range(3):
         stage.write("logs", [os.urandom(900_000)] * 105)
+    # The replica on the small disk may lag, and the filler would then take most of that disk.
+    wait_for(lambda: sum(map(os.path.getsize, stage.cluster[1].segments())) >= 3 * 105 * 900_000,
+             retry_on=FileNotFoundError, every=0.5)
     fill_disk(stage)
     return Night("disk_full", "The largest topic is logs", "topic set logs --max-bytes",
                  {"topics": "orders", "clients": "checkout"}, stage.paste)
