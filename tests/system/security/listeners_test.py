@@ -190,6 +190,7 @@ class Subjects(harness.Test):
         authority = made.authority("ca")
         for name in ("server", "client", "guest"):
             made.make(name, authority)
+        made.make("bare", authority, names=None)  # Only this one would be User:ANONYMOUS.
         enabled = "[auth]\nenabled = true\nauthorizer = "
         for auth in ("", enabled + '"none"\n', enabled + '"kafka"\nsuper_users = "User:ANONYMOUS;User:client"\n',
                      enabled + '"kafka"\nallow_if_no_acl = true\n'):
@@ -199,7 +200,7 @@ class Subjects(harness.Test):
                     '[listener.SSL]\nbind = "127.0.0.1:0"\nclient_auth = "required"\n',
                     addresses=False, args=["--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]) as node:
                 address = address_of(node, "SSL")
-                for name, is_served in (("client", True), ("guest", False)):
+                for name, is_served in (("client", True), ("guest", False), ("bare", False)):
                     told = harness.lnc("--timeout", "20s" if is_served else "2s", "topic", "create", name, server=address, env={
                         "LANCE_TLS_CA": f"{root}/ca.crt", "LANCE_TLS_CERT": f"{root}/{name}.crt",
                         "LANCE_TLS_KEY": f"{root}/{name}.key"})
