@@ -112,10 +112,10 @@ std::string internal_log_remedy(std::string_view name) {
            "Without a complete copy, start the node on an empty data directory, then: lnc restore "
            "DIR";
   return put_back +
-         "If the copy lacks the newest entries, also delete the file extents in the data "
-         "directory: groups then continue at older offsets, and transactional producers are "
-         "fenced. Without a copy, save the newest records (lnc export), start the node "
-         "on an empty data directory, then restore the last backup: lnc restore DIR";
+         "Replace only the affected logs. If their copy is outdated, also delete the file extents "
+         "in the data directory: groups then continue at older offsets, and transactional "
+         "producers are fenced. Without a copy, save the newest records (lnc export), start the "
+         "node on an empty data directory, then restore the last backup: lnc restore DIR";
 }
 
 const unready_text& text_of(wire::unready_reason why) noexcept {

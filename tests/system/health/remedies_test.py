@@ -192,15 +192,15 @@ class ReadOnly(LoneNode):
 class LostBytes(LoneNode):
     def corrupt(self, log, text):
         """Stops the node, and changes the first batch with this text. Returns the segment, and the
-        function that puts an intact copy of the log back."""
+        function that puts an intact copy of that segment's log back."""
         self.stop()
         directory = self.directory(log)
         copy = shutil.copytree(directory, pathlib.Path(self.broker.root, "copy"))
         segment = corrupt_first(directory, text)
 
         def put_back():
-            shutil.rmtree(directory)
-            shutil.copytree(copy, directory)
+            shutil.rmtree(segment.parent)
+            shutil.copytree(copy / segment.parent.relative_to(directory), segment.parent)
 
         return segment, put_back
 
@@ -210,16 +210,19 @@ class LostBytes(LoneNode):
         finding = self.finding("corrupted")
         self.assertEqual(finding["concerns"], [f"__groups/{segment.parent.name}"])
         self.assertIn("put an intact copy of segments/__groups back", finding["remedy"])
+        self.assertIn("only the affected logs", finding["remedy"])
         return segment, put_back
 
     def test_a_copy_of_a_corrupted_log_of_groups_is_put_back(self):
         for record in (1, 2):
             self.commit("billing", record)
         _, put_back = self.corrupt_a_log_of_groups()
+        self.commit("search", 1)  # This group is in another log, which is now newer than its copy.
         self.stop()
         put_back()
         self.broker.start()
         self.assertEqual(self.unread("billing"), RECORDS[2:])
+        self.assertEqual(self.unread("search"), RECORDS[1:])
         self.assert_ends("corrupted")
 
     def test_a_corrupted_log_of_groups_without_a_copy_needs_a_restore(self):
