@@ -527,7 +527,8 @@ constexpr key key_table[] = {
 
     {"mirror", "credentials_dir", kind::path,
      [](config& c) -> field { return &c.mirror.credentials_dir; },
-     "Directory of the files NAME.toml that lnc mirror create --credentials names; empty: none."},
+     "Directory of the files NAME.toml or NAME.properties that lnc mirror create --credentials "
+     "names; empty: none."},
     {"mirror", "targets", kind::text, [](config& c) -> field { return &c.mirror.targets; },
      "Hosts, addresses and networks (10.0.0.0/8) that mirrors may connect to; empty: public "
      "addresses only."},
