@@ -1,9 +1,11 @@
 """Named listeners: each gives its own addresses, and accepts no less than its protocol."""
 
 import json
+import ssl
 import subprocess
 from pathlib import Path
 
+from tests.console.api import Api
 from tests.system.lib import certificates, clusters, harness, lwp
 from tests.system.lib.waiting import wait_for
 
@@ -212,6 +214,11 @@ class Subjects(harness.Test):
                          f"-Xmessage.timeout.ms={20_000 if is_served else 2_000}"],
                         input=b"record", capture_output=True, check=False)
                     self.assertEqual(sent.returncode == 0, is_served, sent.stderr)
+                    if '"kafka"' in auth:
+                        context = ssl.create_default_context(cafile=f"{root}/ca.crt")
+                        context.load_cert_chain(f"{root}/{name}.crt", f"{root}/{name}.key")
+                        reply = Api(node, tls=context).request("GET", "/api/topics")
+                        self.assertEqual(reply.status, 200 if is_served else 401, reply.body)
 
 
 if __name__ == "__main__":
