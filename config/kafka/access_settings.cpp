@@ -25,7 +25,7 @@ void take_mechanisms(translation& to, const loaded& own, listener_section& liste
                             "in a lance.toml, and add --config");
     else if (is_one_of(each, {"SCRAM-SHA-256", "SCRAM-SHA-512"}))
       settings.note(name, "has SCRAM, which admits users that lnc user or Kafka's admin API has "
-                          "created and, unlike in Kafka, the listener's users of PLAIN");
+                          "created. Unlike in Kafka, each user of PLAIN or SCRAM can use both");
     else if (!is_one_of(each, {"PLAIN", "OAUTHBEARER"}))
       settings.reject(name, supported);
 }
@@ -44,13 +44,18 @@ void take_bitnami_users(broker_settings& settings, listener_section& listener, b
   if (names.size() != passwords.size())
     return settings.reject("client.users", "needs one password for each user in "
                                            "KAFKA_CLIENT_PASSWORDS: there is no default password");
+  const auto add = [&](const char* setting, plain_user user) {
+    if (const auto fault = fault_of(user))
+      settings.reject(setting, *fault);
+    listener.users.push_back(std::move(user));
+  };
   for (std::size_t i = 0; i < names.size(); ++i)
-    listener.users.push_back({names[i], passwords[i]});
+    add("client.users", {names[i], passwords[i]});
   if (!inter_broker || !settings.has("inter.broker.password"))
     return;
   const auto name = settings.has("inter.broker.user") ? settings.take("inter.broker.user") : "user";
   if (std::ranges::count(names, name) == 0)
-    listener.users.push_back({name, settings.take("inter.broker.password")});
+    add("inter.broker.user", {name, settings.take("inter.broker.password")});
 }
 
 void take_plain_users(broker_settings& settings, listener_section& listener, bool inter_broker) {

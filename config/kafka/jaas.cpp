@@ -24,17 +24,23 @@ users_of_modules(const std::vector<runtime::jaas_config>& modules) {
   }
   std::vector<plain_user> users;
   for (const auto& [name, password] : passwords) {
-    if (name.empty() || password.empty() || (name + password).find('\0') != std::string::npos)
-      return tl::unexpected<std::string>{
-          "has a user whose name or password is empty or has a zero character"};
-    if (name == "ANONYMOUS" || name == "*")
-      return tl::unexpected{"has the user " + name + ", whose name is reserved in ACLs: rename it"};
     users.push_back({name, password});
+    if (auto fault = fault_of(users.back()))
+      return tl::unexpected{*std::move(fault)};
   }
   return users;
 }
 
 } // namespace
+
+std::optional<std::string> fault_of(const plain_user& user) {
+  const auto& [name, password] = user;
+  if (name.empty() || password.empty() || (name + password).find('\0') != std::string::npos)
+    return "has a user whose name or password is empty or has a zero character";
+  if (name == "ANONYMOUS" || name == "*")
+    return "has the user " + name + ", whose name is reserved in ACLs: rename it";
+  return std::nullopt;
+}
 
 tl::expected<std::vector<plain_user>, std::string> read_jaas_users(const std::string& path,
                                                                    std::string_view listener) {
