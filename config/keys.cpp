@@ -394,7 +394,8 @@ constexpr key key_table[] = {
     {"tls", "ciphers", kind::text, [](config& c) -> field { return &c.tls.ciphers; },
      "Cipher suites of TLS 1.2, as an OpenSSL list; empty: forward secrecy and AEAD only."},
     {"tls", "ciphersuites", kind::text, [](config& c) -> field { return &c.tls.ciphersuites; },
-     "Cipher suites of TLS 1.3, as an OpenSSL list; empty: the default of OpenSSL."},
+     "Cipher suites of TLS 1.3, as an OpenSSL list; empty: the default of OpenSSL; none: TLS 1.3 "
+     "is off."},
     {"tls", "allow_plaintext", kind::boolean,
      [](config& c) -> field { return &c.tls.allow_plaintext; },
      "Serve clients without TLS too, on the same ports, while they move to TLS."},

@@ -425,6 +425,11 @@ struct tls_context::handle {
   }
 };
 
+std::optional<std::string> openssl_suite_name(const std::string& standard_name) {
+  const std::string name = OPENSSL_cipher_name(standard_name.c_str());
+  return name == "(NONE)" ? std::nullopt : std::optional{name};
+}
+
 tls_context::tls_context(std::unique_ptr<handle> made) : handle_(std::move(made)) {}
 tls_context::~tls_context() = default;
 
@@ -478,8 +483,14 @@ tls_context::make_server(const tls_server_settings& settings, std::int64_t now_s
                                           "the safe default (" +
                                           library_words() + ")")
                               .error()};
-  if (!settings.ciphersuites.empty() &&
-      SSL_CTX_set_ciphersuites(context, settings.ciphersuites.c_str()) != 1)
+  if (settings.ciphersuites == tls_no_suites) {
+    if (settings.min_version == tls_version::v1_3)
+      return tl::unexpected{refuse(why, "tls.ciphersuites = \"none\" turns TLS 1.3 off, and "
+                                        "tls.min_version allows no other version: change one")
+                                .error()};
+    SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
+  } else if (!settings.ciphersuites.empty() &&
+             SSL_CTX_set_ciphersuites(context, settings.ciphersuites.c_str()) != 1)
     return tl::unexpected{refuse(why, "tls.ciphersuites = \"" + settings.ciphersuites +
                                           "\" names no cipher suite of TLS 1.3: leave it empty for "
                                           "the default (" +
@@ -859,6 +870,11 @@ bool tls_session::resumed() const noexcept {
 }
 std::string_view tls_session::version() const noexcept {
   return SSL_get_version(machine_->ssl.get());
+}
+
+bool tls_session::peer_is_verified() const {
+  return SSL_get0_peer_certificate(machine_->ssl.get()) != nullptr &&
+         SSL_get_verify_result(machine_->ssl.get()) == X509_V_OK;
 }
 
 std::vector<std::string> tls_session::peer_identities() const {

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +49,12 @@ enum class tls_fault : std::uint8_t {
 [[nodiscard]] std::string_view name_of(tls_fault fault) noexcept;
 inline constexpr std::size_t tls_faults = static_cast<std::size_t>(tls_fault::internal) + 1;
 
+/// As the list of TLS 1.3's cipher suites, this word turns that version off.
+inline constexpr std::string_view tls_no_suites = "none";
+
+/// Returns OpenSSL's name of a cipher suite that has this name in the RFCs and in Java, or nothing.
+[[nodiscard]] std::optional<std::string> openssl_suite_name(const std::string& standard_name);
+
 /// Each file of a server or a client may also be PKCS#12, and one file may have chain and key.
 struct tls_server_settings {
   std::string cert = {}; ///< path of the chain, PEM, own certificate first
@@ -59,7 +66,7 @@ struct tls_server_settings {
   bool require_client_cert = false; ///< else one that is shown is checked, and none is fine
   tls_version min_version = tls_version::v1_2;
   std::string ciphers = {};      ///< TLS 1.2, OpenSSL's words; empty: the safe default below
-  std::string ciphersuites = {}; ///< TLS 1.3, OpenSSL's words; empty: the library's
+  std::string ciphersuites = {}; ///< TLS 1.3, likewise; empty: the library's; or tls_no_suites
   bool any_date = false; ///< a certificate that has ended or not begun is taken all the same
   /// Contents in place of the files, as a client's.
   std::string ca_pem = {};
@@ -179,6 +186,7 @@ class tls_session {
   [[nodiscard]] std::string describe_fault() const;
   [[nodiscard]] bool resumed() const noexcept;
   [[nodiscard]] std::string_view version() const noexcept; ///< "TLSv1.3"
+  [[nodiscard]] bool peer_is_verified() const; ///< The peer has shown a valid certificate.
   /// The identities of the peer's verified certificate: its URI and DNS subjectAltNames, as
   /// written, URIs first. Empty when it showed none.
   [[nodiscard]] std::vector<std::string> peer_identities() const;

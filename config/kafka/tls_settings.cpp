@@ -2,6 +2,8 @@
 #include <algorithm>
 
 #include "config/kafka/steps.hpp"
+#include "runtime/comma_list.hpp"
+#include "runtime/tls.hpp"
 
 namespace lance::config::kafka {
 
@@ -158,22 +160,54 @@ std::string take_shared(translation& to, const std::vector<listener_section>& li
   return first;
 }
 
+// Kafka has one list of cipher suites, and LANCE one for each version of TLS. As in Kafka, a
+// version without a suite is off.
+void translate_versions(translation& to, const loaded& own, const std::string& versions,
+                        const std::string& suites) {
+  auto& settings = to.settings;
+  const auto is_enabled = [&](std::string_view version) {
+    return !settings.has(versions) || contains_any(settings.peek(versions), {version});
+  };
+  bool has_1_2 = is_enabled("TLSv1.2");
+  bool has_1_3 = is_enabled("TLSv1.3");
+  if (!has_1_2 && !has_1_3)
+    return settings.reject(versions, "must include TLSv1.2 or TLSv1.3");
+  const auto& tls = own.values.tls;
+  const bool takes_suites =
+      settings.has(suites) && (tls.ciphers.empty() || tls.ciphersuites.empty());
+  std::string of_1_2;
+  std::string of_1_3;
+  if (takes_suites) {
+    for (const auto& each : runtime::comma_list(settings.peek(suites))) {
+      if (each == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") // Java lists this signal as a suite.
+        continue;
+      const auto name = runtime::openssl_suite_name(each);
+      if (!name)
+        return settings.reject(suites, "has a suite that OpenSSL does not know: use the names "
+                                       "that `openssl ciphers -stdname` prints first");
+      auto& list = each.find("_WITH_") != std::string::npos ? of_1_2 : of_1_3;
+      list += (list.empty() ? "" : ":") + *name;
+    }
+    has_1_2 = has_1_2 && !of_1_2.empty();
+    has_1_3 = has_1_3 && !of_1_3.empty();
+    if (!has_1_2 && !has_1_3)
+      return settings.reject(suites, "has no suite for a version in ssl.enabled.protocols");
+  }
+  if (!has_1_2)
+    to.set("tls.min_version", "1.3", is_enabled("TLSv1.2") ? suites : versions);
+  else if (takes_suites)
+    to.set("tls.ciphers", of_1_2, suites);
+  if (!has_1_3 && tls.min_version != tls_version::tls_1_3)
+    to.set("tls.ciphersuites", std::string{runtime::tls_no_suites},
+           is_enabled("TLSv1.3") ? suites : versions);
+  else if (!of_1_3.empty())
+    to.set("tls.ciphersuites", of_1_3, suites);
+}
+
 void translate_shared_tls(translation& to, const loaded& own,
                           std::vector<listener_section> listeners) {
-  auto& settings = to.settings;
   const auto versions = take_shared(to, listeners, "ssl.enabled.protocols");
-  if (settings.has(versions) && !contains_any(settings.peek(versions), {"TLSv1.2"})) {
-    to.set("tls.min_version", "1.3", versions);
-    if (!contains_any(settings.peek(versions), {"TLSv1.3"}))
-      settings.reject(versions, "must include TLSv1.2 or TLSv1.3");
-  }
-  const auto suites = take_shared(to, listeners, "ssl.cipher.suites");
-  // Each of the two keys limits one version of TLS.
-  if (settings.has(suites) &&
-      (own.values.tls.ciphers.empty() || own.values.tls.ciphersuites.empty()))
-    settings.reject(suites,
-                    "has Java's names: set both LANCE_TLS_CIPHERS and LANCE_TLS_CIPHERSUITES "
-                    "to OpenSSL's, which `openssl ciphers -convert NAME` prints");
+  translate_versions(to, own, versions, take_shared(to, listeners, "ssl.cipher.suites"));
   std::erase_if(listeners, [](const listener_section& each) {
     return each.has_sasl() || (each.certificates != client_auth::requested &&
                                each.certificates != client_auth::required);

@@ -123,6 +123,24 @@ TEST_CASE("Kafka's configuration: variables override the file, and LANCE's overr
   CHECK(load({{}, {{"KAFKA_BROKERS", "x"}}, {}}).notices.empty());
 }
 
+TEST_CASE("Kafka's configuration: a version of TLS without a cipher suite is off") {
+  const auto tls_of = [](const variables& more) {
+    const auto tls = valid(with(secured(), more)).tls;
+    return (tls.min_version == tls_version::tls_1_3 ? "1.3;" : "1.2;") + tls.ciphers + ';' +
+           tls.ciphersuites;
+  };
+  const std::string suites = "KAFKA_SSL_CIPHER_SUITES=";
+  const std::string of_1_2 = "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384";
+  const std::string of_1_3 = "TLS_AES_256_GCM_SHA384";
+  CHECK(tls_of({}) == "1.2;;");
+  CHECK(tls_of({"KAFKA_SSL_ENABLED_PROTOCOLS=TLSv1.2,TLSv1.1"}) == "1.2;;none");
+  CHECK(tls_of({"KAFKA_SSL_ENABLED_PROTOCOLS=TLSv1.2", "LANCE_TLS_MIN_VERSION=1.3"}) == "1.3;;");
+  CHECK(tls_of({suites + of_1_2}) == "1.2;ECDHE-RSA-AES256-GCM-SHA384;none");
+  CHECK(tls_of({suites + of_1_3}) == "1.3;;" + of_1_3);
+  CHECK(tls_of({suites + of_1_3 + ", " + of_1_2}) == "1.2;ECDHE-RSA-AES256-GCM-SHA384;" + of_1_3);
+  CHECK(tls_of({suites + "A", "LANCE_TLS_CIPHERS=B", "LANCE_TLS_CIPHERSUITES=C"}) == "1.2;B;C");
+}
+
 TEST_CASE("Kafka's configuration: files as people save them") {
   const folder files;
   const std::string text = "listeners = PLAINTEXT://k:1,\\\r\n  CONTROLLER://:2 \r\n";
@@ -218,8 +236,13 @@ TEST_CASE("Kafka's configuration: what cannot be honoured stops the start") {
       {{"KAFKA_LOG_RETENTION_DAYS=30"}, "cannot honour"},
       {{"KAFKA_LOG_CLEANER_ENABLE=false"}, "cleanup.policy"},
       {{"KAFKA_CONFIG_PROVIDERS=env", "KAFKA_SSL_KEY_PASSWORD=${env:A}"}, "config.providers"},
-      {with(secured(), {"KAFKA_SSL_CIPHER_SUITES=A"}), "LANCE_TLS_CIPHERS"},
-      {with(secured(), {"KAFKA_SSL_CIPHER_SUITES=A", "LANCE_TLS_CIPHERSUITES=B"}), "set both"},
+      {with(secured(), {"KAFKA_SSL_CIPHER_SUITES=A"}), "OpenSSL does not know"},
+      {with(secured(), {"KAFKA_SSL_CIPHER_SUITES=TLS_AES_256_GCM_SHA384",
+                        "KAFKA_SSL_ENABLED_PROTOCOLS=TLSv1.2"}),
+       "has no suite"},
+      {{"KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1", "KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN",
+        "KAFKA_CLIENT_USERS=ANONYMOUS", "KAFKA_CLIENT_PASSWORDS=a"},
+       "reserved"},
       {with(secured(), {"KAFKA_LISTENER_NAME_SASL__SSL_PLAIN_SASL_JAAS_CONFIG=" +
                         plain_module("user_ANONYMOUS=\"a\";")}),
        "reserved"},

@@ -1,6 +1,8 @@
 """Nodes start from Kafka's configuration, and serve Kafka's clients as it says."""
 
 import signal
+import socket
+import ssl
 import subprocess
 import time
 from pathlib import Path
@@ -265,6 +267,22 @@ class KafkaConfiguration(harness.Test):
                                                "ssl.ca.location": made.path("ca.crt")}))
         self.assertIn("insecure = false", run(node, "--print-config")[1])
         self.assert_hides_password(node)
+
+    def test_three_nodes_speak_only_the_suite_of_kafkas_list(self):
+        made = certificates.Certificates(str(self.root))
+        made.make("node", made.authority("ca"))
+        (self.root / "node.pem").write_text(
+            (self.root / "node.key").read_text() + (self.root / "node.crt").read_text())
+        node, _, _ = self.start_three(
+            "INSIDE:SSL,CONTROLLER:SSL", SSL_KEYSTORE_LOCATION=self.root / "node.pem",
+            SSL_TRUSTSTORE_LOCATION=made.path("ca.crt"),
+            SSL_CIPHER_SUITES="TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256")
+        settings = client(node) | {"security.protocol": "SSL", "ssl.ca.location": made.path("ca.crt")}
+        self.assertIsNone(send(settings))
+        host, port = settings["bootstrap.servers"].split(":")
+        context = ssl.create_default_context(cafile=made.path("ca.crt"))
+        with context.wrap_socket(socket.create_connection((host, int(port))), server_hostname=host) as spoken:
+            self.assertEqual(spoken.cipher()[:2], ("ECDHE-ECDSA-CHACHA20-POLY1305", "TLSv1.2"))
 
     def test_a_node_certificate_without_the_host_stops_only_a_configuration_of_kafka(self):
         made = certificates.Certificates(str(self.root))

@@ -600,6 +600,8 @@ class FailClosed(harness.Test):
                                 "min_version"),
             "unknown suites": (f'cert = "{cert}"\nkey = "{key}"\nciphers = "NONE-SUCH"',
                                "tls.ciphers"),
+            "no version": (f'cert = "{cert}"\nkey = "{key}"\nciphersuites = "none"\nmin_version = "1.3"',
+                           "turns TLS 1.3 off"),
             "unknown suites of 1.3": (f'cert = "{cert}"\nkey = "{key}"\nciphersuites = "NONE"',
                                       "tls.ciphersuites"),
         }
