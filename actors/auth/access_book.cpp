@@ -41,6 +41,10 @@ caller access_book::with_login(caller who, std::optional<client_login> login) co
   return who;
 }
 
+bool access_book::ignores_subject(std::string_view subject, bool has_alternative_names) const {
+  return subject.empty() && has_alternative_names && subject_rules.matches("");
+}
+
 tl::expected<client_login, std::string>
 access_book::login_of_subject(std::string_view subject) const {
   const auto refuse = [&](const std::string& why) {

@@ -102,6 +102,9 @@ struct access_book {
   /// caller gets only the groups that an ACL or a rule of this edition names, and
   /// wire::unknown_groups_identity() if its token may hide a group.
   [[nodiscard]] caller with_login(caller who, std::optional<client_login> login) const;
+  /// Tells whether a certificate counts by its alternative names alone, as those of SPIFFE do. It
+  /// has no subject then, and the mapping rules must not exclude that.
+  [[nodiscard]] bool ignores_subject(std::string_view subject, bool has_alternative_names) const;
   /// Returns the login of a certificate's subject, or a sentence that says why it has none.
   [[nodiscard]] tl::expected<client_login, std::string>
   login_of_subject(std::string_view subject) const;

@@ -224,13 +224,22 @@ tl::expected<principal_rules, std::string> principal_rules::parse(std::string_vi
   return made;
 }
 
-tl::expected<std::string, std::string> principal_rules::user_of(std::string_view subject) const {
-  if (!wire::is_readable_name(subject) || subject.size() > 4 * name_bytes_max)
-    return rule_fault{"the subject is empty or too long, or has control characters"};
-  const auto found = std::ranges::find_if(rules_, [&](const auto& each) {
+principal_rules::rule_list::const_iterator
+principal_rules::first_match(std::string_view subject) const {
+  return std::ranges::find_if(rules_, [&](const auto& each) {
     return each == nullptr ||
            RE2::FullMatch(re2::StringPiece{subject.data(), subject.size()}, each->pattern);
   });
+}
+
+bool principal_rules::matches(std::string_view subject) const {
+  return rules_.empty() || first_match(subject) != rules_.end();
+}
+
+tl::expected<std::string, std::string> principal_rules::user_of(std::string_view subject) const {
+  if (!wire::is_readable_name(subject) || subject.size() > 4 * name_bytes_max)
+    return rule_fault{"the subject is empty or too long, or has control characters"};
+  const auto found = first_match(subject);
   if (found == rules_.end() && !rules_.empty())
     return rule_fault{"no rule in tls.principal_rules matches the subject"};
   const auto* chosen = found == rules_.end() ? nullptr : found->get();

@@ -26,10 +26,16 @@ class principal_rules {
 
   /// Returns the name of the user, or a sentence that says why the subject has none.
   [[nodiscard]] tl::expected<std::string, std::string> user_of(std::string_view subject) const;
+  /// Tells whether a rule applies to the subject, whatever name it gives.
+  [[nodiscard]] bool matches(std::string_view subject) const;
 
  private:
   struct rule;
-  std::vector<std::shared_ptr<const rule>> rules_; ///< Null stands for `DEFAULT`.
+  using rule_list = std::vector<std::shared_ptr<const rule>>;
+
+  [[nodiscard]] rule_list::const_iterator first_match(std::string_view subject) const;
+
+  rule_list rules_; ///< Null stands for `DEFAULT`.
 };
 
 } // namespace lance::actors

@@ -65,6 +65,7 @@ struct sasl_context {
   std::uint64_t now_ns = 0;
   std::uint64_t wall_ms = 0;
   std::span<const cluster::token_row> listener_users{};
+  bool prefers_listener_users = false; ///< SCRAM does, too, because it stands in for PLAIN.
 
   /// Returns the user that the client's listener defines under this name, or null.
   [[nodiscard]] const cluster::token_row* listener_user(std::string_view name) const noexcept;

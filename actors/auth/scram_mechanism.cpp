@@ -6,6 +6,8 @@ namespace {
 
 // A name may have one password in the cluster and another in JAAS, which Kafka uses only for PLAIN.
 const cluster::token_row* scram_user(const sasl_context& with, std::string_view name) {
+  if (const auto* own = with.listener_user(name); own != nullptr && with.prefers_listener_users)
+    return own;
   const auto* stored = with.book.tokens.find(name);
   return stored != nullptr || !with.book.complete ? stored : with.listener_user(name);
 }

@@ -7,7 +7,7 @@ namespace lance::actors::console {
 namespace {
 
 bool shows_certificate(const provenance& from) noexcept {
-  return !from.certificate_names.empty() || !from.certificate_subject.empty();
+  return !from.certificate_names.empty() || from.certificate_subject.has_value();
 }
 
 bool demands_certificate(const config::config& values) {
@@ -36,6 +36,16 @@ std::optional<std::string> why_no_json(const config::config& values, const prove
   return "this node requires client certificates (client_auth or tls.require_client_cert): open "
          "https:// with one, which needs tls.cert and an SSL listener's trust store as tls.ca, or "
          "set auth.enabled and log in";
+}
+
+std::optional<std::string> why_certificate_is_rejected(const config::config& values,
+                                                       const access_book& book,
+                                                       const provenance& from) {
+  if (values.auth.enabled || values.listeners.empty() || !from.certificate_subject ||
+      (!book.kafka_principals && book.age != cluster_age::unknown))
+    return std::nullopt;
+  const auto user = book.subject_rules.user_of(*from.certificate_subject);
+  return user ? std::nullopt : std::optional{"this certificate names no user: " + user.error()};
 }
 
 std::optional<std::string> why_no_login(const config::config& values, const provenance& from) {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "actors/auth/access_book.hpp"
 #include "actors/console/provenance.hpp"
 #include "config/config.hpp"
 
@@ -12,6 +13,11 @@ namespace lance::actors::console {
 
 [[nodiscard]] std::optional<std::string> why_no_json(const config::config& values,
                                                      const provenance& from);
+/// Without authentication, an SSL listener disconnects a client whose certificate has no user. The
+/// console must not serve that client either.
+[[nodiscard]] std::optional<std::string> why_certificate_is_rejected(const config::config& values,
+                                                                     const access_book& book,
+                                                                     const provenance& from);
 /// The verdict also holds for cookies and bearer tokens.
 [[nodiscard]] std::optional<std::string> why_no_login(const config::config& values,
                                                       const provenance& from);

@@ -52,9 +52,11 @@ caller caller_by_certificate(const visitor& client) {
   caller who{{}, false, from.address};
   for (const auto& each : from.certificate_names)
     who.identities.push_back(wire::certificate_identity(each));
-  if (auto login = client.book->login_of_subject(from.certificate_subject))
+  if (!from.certificate_subject)
+    return who;
+  if (auto login = client.book->login_of_subject(*from.certificate_subject))
     return client.book->with_login(std::move(who), *std::move(login));
-  if (client.book->follows_kafka() && !from.certificate_subject.empty())
+  if (client.book->follows_kafka())
     who.identities.clear(); // Kafka rejects a certificate that no mapping rule gives a user.
   return who;
 }

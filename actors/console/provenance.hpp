@@ -2,6 +2,7 @@
 // foreign web page can make a browser send. The class is pure, and any thread may use it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,7 @@ struct provenance {
   /// rebinding). The text is empty if all names are known.
   std::string unknown_host = {};
   std::vector<std::string> certificate_names = {}; ///< A proxy's certificate does not count.
-  std::string certificate_subject = {};
+  std::optional<std::string> certificate_subject = {};
 };
 
 class provenance_rules {

@@ -175,13 +175,19 @@ void site::serve(http_message asked, const http_peer& peer, http_reply reply) {
   if (asked.host.empty() && !asked.version_1_0) // Only probes and scrapers may leave it out.
     return send_answer(reply, answer_refusal(400, "a request by HTTP/1.1 needs the header Host"));
   auto from = rules_.judge(asked, peer);
+  auto book = with_.access.current();
+  if (from.certificate_subject &&
+      book->ignores_subject(*from.certificate_subject, !from.certificate_names.empty()))
+    from.certificate_subject.reset();
   if (const auto why = why_no_json(with_.values, from))
+    return send_answer(reply, answer_refusal(403, *why));
+  if (const auto why = why_certificate_is_rejected(with_.values, *book, from))
     return send_answer(reply, answer_refusal(403, *why));
   if (auto refusal = refuse_method(path, asked.method))
     return send_answer(reply, *std::move(refusal));
   const bool below_prefix = from.proxied || path != asked.path;
-  serve_json(path, asked,
-             {std::move(from), with_.access.current(), below_prefix ? prefix_ + '/' : "/"}, reply);
+  serve_json(path, asked, {std::move(from), std::move(book), below_prefix ? prefix_ + '/' : "/"},
+             reply);
 }
 
 void site::serve_json(std::string_view path, const http_message& asked, visitor client,

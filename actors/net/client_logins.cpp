@@ -90,7 +90,7 @@ std::uint32_t client_logins::payload_limit_of(const connection& which) {
 
 void client_logins::renew(connection& of) {
   const auto& current = of.client.current_caller();
-  if (!of.client.subject.empty()) {
+  if (of.client.subject) {
     log_in_subject(of, current);
   } else if (current.login && (!current.login->groups.empty() || current.login->unclear)) {
     auto who = book_->with_login(current, current.login);
@@ -178,7 +178,7 @@ std::optional<std::string_view> client_logins::log_in(connection& which, client_
     return too_many_groups_text;
   if (!count(which, who))
     return login_failure::too_many_connections;
-  which.client.subject.clear(); // The subject's user does not return when this login ends.
+  which.client.subject.reset(); // The subject's user does not return when this login ends.
   which.client.subject_refusal.clear();
   which.client.login_edition = book_->edition;
   which.client.login_ends_ns =
@@ -195,21 +195,23 @@ void client_logins::identify(connection& which, const runtime::tls_session& tls)
   for (const auto& each : tls.peer_identities())
     who.identities.push_back(wire::certificate_identity(each));
   (void)book();
-  which.client.subject = tls.peer_subject();
+  const auto subject = tls.peer_subject();
+  if (tls.peer_is_verified() && !book_->ignores_subject(subject, who.known()))
+    which.client.subject = subject;
   if (book_->enabled && book_->age != cluster_age::unknown && !book_->kafka_principals &&
-      !who.known() && !which.client.subject.empty())
-    with_.access->note_unused_subject(which.client.subject);
+      !who.known() && !subject.empty())
+    with_.access->note_unused_subject(subject);
   log_in_subject(which, std::move(who));
 }
 
 void client_logins::log_in_subject(connection& which, caller who) {
   auto& client = which.client;
-  if (!client.subject.empty() && book_->age != cluster_age::unknown) {
-    auto login = book_->login_of_subject(client.subject);
+  if (client.subject && book_->age != cluster_age::unknown) {
+    auto login = book_->login_of_subject(*client.subject);
     client.subject_refusal = login ? std::string{} : login.error();
     // Under the old meaning the subject stays, because a later book may still accept it.
     if (book_->kafka_principals)
-      client.subject.clear();
+      client.subject.reset();
     if (login) {
       who = book_->with_login(std::move(who), *std::move(login));
     } else if (needs_user_of_subject(*book_, *client.listener)) {
@@ -252,6 +254,7 @@ void client_logins::act_for(connection& inner, const delegated_caller& delegated
 sasl_step client_logins::take_sasl_step(connection& from, sasl_mechanism& mechanism,
                                         byte_view message) {
   static login_throttle unused_throttle; // Without a source of access, every login is refused.
+  const bool has_only_own_passwords = !accepts_stored_passwords(from.client);
   auto step = mechanism.step(
       message, {.book = book(),
                 .throttle = with_.access != nullptr ? with_.access->logins() : unused_throttle,
@@ -259,9 +262,10 @@ sasl_step client_logins::take_sasl_step(connection& from, sasl_mechanism& mechan
                 .address = from.client.stranger.address,
                 .now_ns = from.now_ns(),
                 .wall_ms = with_.host.wall_ms(),
-                .listener_users = from.client.listener->users});
+                .listener_users = from.client.listener->users,
+                .prefers_listener_users = has_only_own_passwords});
   if (step.outcome == sasl_outcome::accepted && step.login.origin == login_origin::stored &&
-      !accepts_stored_passwords(from.client))
+      has_only_own_passwords)
     if (const auto* row = book_->tokens.find(step.login.user); row && !row->passwords.empty()) {
       step = sasl_step::wrong_password(row->name); // The client must not learn that it was right.
       step.reason = "the listener has no SCRAM, and accepts only its own users";

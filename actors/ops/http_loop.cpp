@@ -322,7 +322,8 @@ void http_loop::route(connection& from) {
   auto asked = from.reader.take();
   from.keeps = asked.keeps;
   from.wants_body = asked.method != "HEAD";
-  if (!std::exchange(from.asked_before, true) && from.socket.tls()) {
+  if (!std::exchange(from.asked_before, true) && from.socket.tls() &&
+      from.socket.tls()->peer_is_verified()) {
     from.peer.certificate_names = from.socket.tls()->peer_identities();
     from.peer.certificate_subject = from.socket.tls()->peer_subject();
   }

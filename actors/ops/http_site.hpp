@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,8 +18,8 @@ struct http_peer {
   std::string address;
   bool on_this_machine = false;
   bool encrypted = false;
-  std::vector<std::string> certificate_names = {}; ///< TLS has verified the names.
-  std::string certificate_subject = {};
+  std::vector<std::string> certificate_names = {};     ///< TLS has verified the names.
+  std::optional<std::string> certificate_subject = {}; ///< A certificate's subject may be empty.
 };
 
 /// Sends an answer, but not before the steady clock shows `not_before_ns`. Any thread may call the

@@ -22,6 +22,12 @@ def connect(address):
     return lwp.Client((host, int(port)))
 
 
+def console_of(node, root, certificate):
+    context = ssl.create_default_context(cafile=f"{root}/ca.crt")
+    context.load_cert_chain(f"{root}/{certificate}.crt", f"{root}/{certificate}.key")
+    return Api(node, tls=context)
+
+
 def brokers_at(address, *settings, seconds=20, topic=None):
     """Returns the addresses in a Metadata response, or None if the client gets none."""
     done = subprocess.run(["kcat", "-LJ", "-m", str(seconds), "-b", address, *(("-t", topic) if topic else ()),
@@ -170,6 +176,12 @@ class Protocols(harness.Test):
                                      "sasl.password=bob-s-secret", seconds=2))
         self.assertNotEqual(harness.lnc("--user", "bob", "topic", "list", server=guarded, env=password).code, 0)
         self.assert_logged("only its own users", self.node)
+        # The console needs a stored user, and operators give it the name that they already have.
+        told = harness.lnc("user", "set", "ann", "--from", "-", server=opened, stdin=b"bob-s-secret\n")
+        self.assertEqual(told.code, 0, told)
+        words = ("--user", "ann", "topic", "list")
+        self.assertEqual(harness.lnc(*words, server=guarded, env={"LANCE_PASSWORD": "sesame"}).code, 0)
+        self.assertNotEqual(harness.lnc(*words, server=guarded, env=password).code, 0)
 
     def test_lwp_needs_a_login_on_a_listener_with_sasl(self):
         opened, guarded = (address_of(self.node, name) for name in ("PLAINTEXT", "SASL_PLAINTEXT"))
@@ -192,7 +204,9 @@ class Subjects(harness.Test):
         authority = made.authority("ca")
         for name in ("server", "client", "guest"):
             made.make(name, authority)
-        made.make("bare", authority, names=None)  # Only this one would be User:ANONYMOUS.
+        made.make("bare", authority, names=None)  # It would be User:ANONYMOUS, as would "mail".
+        made.make("spiffe", authority, names="critical,URI:spiffe://shop/eve", subject="/")
+        made.make("mail", authority, names="critical,email:eve@shop.example", subject="/")
         enabled = "[auth]\nenabled = true\nauthorizer = "
         for auth in ("", enabled + '"none"\n', enabled + '"kafka"\nsuper_users = "User:ANONYMOUS;User:client"\n',
                      enabled + '"kafka"\nallow_if_no_acl = true\n'):
@@ -202,7 +216,8 @@ class Subjects(harness.Test):
                     '[listener.SSL]\nbind = "127.0.0.1:0"\nclient_auth = "required"\n',
                     addresses=False, args=["--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]) as node:
                 address = address_of(node, "SSL")
-                for name, is_served in (("client", True), ("guest", False), ("bare", False)):
+                for name in ("client", "guest", "bare", "spiffe", "mail"):
+                    is_served = name == "client"
                     told = harness.lnc("--timeout", "20s" if is_served else "2s", "topic", "create", name, server=address, env={
                         "LANCE_TLS_CA": f"{root}/ca.crt", "LANCE_TLS_CERT": f"{root}/{name}.crt",
                         "LANCE_TLS_KEY": f"{root}/{name}.key"})
@@ -214,11 +229,22 @@ class Subjects(harness.Test):
                          f"-Xmessage.timeout.ms={20_000 if is_served else 2_000}"],
                         input=b"record", capture_output=True, check=False)
                     self.assertEqual(sent.returncode == 0, is_served, sent.stderr)
-                    if '"kafka"' in auth:
-                        context = ssl.create_default_context(cafile=f"{root}/ca.crt")
-                        context.load_cert_chain(f"{root}/{name}.crt", f"{root}/{name}.key")
-                        reply = Api(node, tls=context).request("GET", "/api/topics")
-                        self.assertEqual(reply.status, 200 if is_served else 401, reply.body)
+                    reply = console_of(node, root, name).request("GET", "/api/topics")
+                    self.assertEqual(reply.status, 200 if is_served else 401 if auth else 403, reply.body)
+
+    def test_without_rules_a_certificate_needs_no_subject(self):
+        root = harness.temp_dir()
+        made = certificates.Certificates(root)
+        made.make("server", made.authority("ca"))
+        made.make("spiffe", "ca", names="critical,URI:spiffe://shop/eve", subject="/")
+        with harness.Broker(f'[tls]\ncert = "{root}/server.crt"\nkey = "{root}/server.key"\nca = "{root}/ca.crt"\n'
+                            '[listener.SSL]\nbind = "127.0.0.1:0"\nclient_auth = "required"\n',
+                            addresses=False, args=["--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]) as node:
+            told = harness.lnc("topic", "create", "orders", server=address_of(node, "SSL"), env={
+                "LANCE_TLS_CA": f"{root}/ca.crt", "LANCE_TLS_CERT": f"{root}/spiffe.crt",
+                "LANCE_TLS_KEY": f"{root}/spiffe.key"})
+            self.assertEqual(told.code, 0, told)
+            self.assertEqual(len(console_of(node, root, "spiffe").get("topics")["topics"]), 1)
 
 
 if __name__ == "__main__":
