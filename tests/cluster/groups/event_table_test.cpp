@@ -93,6 +93,28 @@ TEST_CASE_METHOD(event_scene, "events: an undo reverts one reset, and hides no o
   CHECK_FALSE(last().undoes);
 }
 
+TEST_CASE_METHOD(event_scene, "events: restoring one of two partitions is no undo") {
+  apply(group_offsets_kept{"g", {position(100, 1)}});
+  const auto moved_to = GENERATE(40U, 180U);
+  reset({position(moved_to), position(moved_to, 1)});
+  reset({position(100)});
+  CHECK_FALSE(last().undoes);
+  CHECK(undo_target(table, "g") == &last());
+  reset({position(moved_to)});
+  CHECK(last().undoes);
+  const auto events = table.events().of("g");
+  CHECK_FALSE(was_undone(events[0], events));
+  CHECK(undo_target(table, "g") == events.data());
+}
+
+TEST_CASE_METHOD(event_scene, "events: an undo may omit a partition that was read again") {
+  apply(group_offsets_kept{"g", {position(100, 1)}});
+  reset({position(40), position(40, 1)});
+  apply(group_offsets_kept{"g", {position(120, 1)}});
+  reset({position(100)});
+  CHECK(last().undoes);
+}
+
 TEST_CASE_METHOD(event_scene, "events: a skip over fetched records leaves a doubtful gap") {
   reset({position(180)});
   auto seen = last();
