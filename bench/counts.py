@@ -31,6 +31,9 @@ COUNTS = 5
 # New partitions all enlarge their indexes and files at the same moments, which disturbs most of the
 # first six counts.
 SPREAD_COUNTS = 12
+# The upkeep of 1,000 partitions allocates by time. On a slow machine it falls into each long count.
+SHORT_REQUESTS = 10
+SHORT_COUNTS = 30
 SKIPPED = 77
 MEMORY = "/dev/shm"
 MEMORY_BYTES = 1024 << 20  # for the files of a broker
@@ -57,6 +60,14 @@ def undisturbed(counts: Sequence[int]) -> int:
     return sorted(counts)[len(counts) // 10]
 
 
+def allocations_between_upkeep(ask: Ask, tool: counters.Callgrind, broker: Broker) -> int:
+    """Returns the allocations that each request makes, from the quietest of many short counts."""
+    def work() -> None:
+        for _ in range(SHORT_REQUESTS):
+            ask()
+    return min(tool.count(broker, work)[1] for _ in range(SHORT_COUNTS)) // SHORT_REQUESTS
+
+
 def count_instructions(bindir: str, directory: str, cpu: list[str]) -> tuple[str, Figures]:
     tool = counters.Callgrind(directory)
     # A program under valgrind cannot raise its own limit of open files.
@@ -68,6 +79,8 @@ def count_instructions(bindir: str, directory: str, cpu: list[str]) -> tuple[str
         # The least: a lane that shares its CPU looks around more often, never less.
         instructions, allocations = counted(ask, lambda work: tool.count(broker, work), min,
                                             SPREAD_COUNTS if name == SPREAD else COUNTS)
+        if name == SPREAD:
+            allocations = allocations_between_upkeep(ask, tool, broker)
         # Upkeep allocates by time, less than once in two requests.
         figures[name] = {"instructions": round(instructions), "allocations": round(allocations)}
     built = build_of(bindir, broker)
