@@ -879,9 +879,9 @@ bool tls_session::peer_is_verified() const {
 
 std::vector<std::string> tls_session::peer_identities() const {
   std::vector<std::string> found;
-  const x509_ptr certificate{SSL_get1_peer_certificate(machine_->ssl.get())};
-  if (certificate == nullptr || SSL_get_verify_result(machine_->ssl.get()) != X509_V_OK)
+  if (!peer_is_verified())
     return found;
+  const x509_ptr certificate{SSL_get1_peer_certificate(machine_->ssl.get())};
   const names_ptr names{static_cast<GENERAL_NAMES*>(
       X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr))};
   for (const int wanted : {GEN_URI, GEN_DNS})
@@ -981,10 +981,9 @@ std::optional<std::string> spelled_attribute(const X509_NAME_ENTRY* entry) {
 // The parts of the name are written from the last to the first, and the attributes of one part in
 // their order.
 std::string tls_session::peer_subject() const {
-  const x509_ptr certificate{SSL_get1_peer_certificate(machine_->ssl.get())};
-  if (certificate == nullptr || SSL_get_verify_result(machine_->ssl.get()) != X509_V_OK)
+  if (!peer_is_verified())
     return {};
-  const auto* name = X509_get_subject_name(certificate.get());
+  const auto* name = X509_get_subject_name(SSL_get0_peer_certificate(machine_->ssl.get()));
   std::string subject;
   std::size_t part_end = 0;
   int previous_part = -1;
@@ -1007,11 +1006,8 @@ std::string tls_session::peer_subject() const {
 }
 
 bool tls_session::peer_bears(const std::string& host) const {
-  const x509_ptr certificate{SSL_get1_peer_certificate(machine_->ssl.get())};
-  if (certificate == nullptr || SSL_get_verify_result(machine_->ssl.get()) != X509_V_OK ||
-      host.empty())
-    return false;
-  return bears_host(certificate.get(), host);
+  return peer_is_verified() && !host.empty() &&
+         bears_host(SSL_get0_peer_certificate(machine_->ssl.get()), host);
 }
 
 } // namespace lance::runtime

@@ -7,7 +7,8 @@ namespace lance::actors::console {
 namespace {
 
 bool shows_certificate(const provenance& from) noexcept {
-  return !from.certificate_names.empty() || from.certificate_subject.has_value();
+  return !from.certificate_names.empty() || !from.certificate_subject.empty() ||
+         from.has_empty_subject;
 }
 
 bool demands_certificate(const config::config& values) {
@@ -38,13 +39,18 @@ std::optional<std::string> why_no_json(const config::config& values, const prove
          "set auth.enabled and log in";
 }
 
+bool has_subject_to_map(const access_book& book, const provenance& from) {
+  return shows_certificate(from) &&
+         !book.ignores_subject(from.certificate_subject, !from.certificate_names.empty());
+}
+
 std::optional<std::string> why_certificate_is_rejected(const config::config& values,
                                                        const access_book& book,
                                                        const provenance& from) {
-  if (values.auth.enabled || values.listeners.empty() || !from.certificate_subject ||
+  if (values.auth.enabled || values.listeners.empty() || !has_subject_to_map(book, from) ||
       (!book.kafka_principals && book.age != cluster_age::unknown))
     return std::nullopt;
-  const auto user = book.subject_rules.user_of(*from.certificate_subject);
+  const auto user = book.subject_rules.user_of(from.certificate_subject);
   return user ? std::nullopt : std::optional{"this certificate names no user: " + user.error()};
 }
 

@@ -13,6 +13,8 @@ namespace lance::actors::console {
 
 [[nodiscard]] std::optional<std::string> why_no_json(const config::config& values,
                                                      const provenance& from);
+/// Tells whether the mapping rules decide about the client's certificate.
+[[nodiscard]] bool has_subject_to_map(const access_book& book, const provenance& from);
 /// Without authentication, an SSL listener disconnects a client whose certificate has no user. The
 /// console must not serve that client either.
 [[nodiscard]] std::optional<std::string> why_certificate_is_rejected(const config::config& values,

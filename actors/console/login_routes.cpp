@@ -52,9 +52,9 @@ caller caller_by_certificate(const visitor& client) {
   caller who{{}, false, from.address};
   for (const auto& each : from.certificate_names)
     who.identities.push_back(wire::certificate_identity(each));
-  if (!from.certificate_subject)
+  if (!has_subject_to_map(*client.book, from))
     return who;
-  if (auto login = client.book->login_of_subject(*from.certificate_subject))
+  if (auto login = client.book->login_of_subject(from.certificate_subject))
     return client.book->with_login(std::move(who), *std::move(login));
   if (client.book->follows_kafka())
     who.identities.clear(); // Kafka rejects a certificate that no mapping rule gives a user.

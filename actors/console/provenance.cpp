@@ -101,6 +101,7 @@ provenance provenance_rules::judge(const http_message& asked, const http_peer& p
     if (certificates_are_users_) {
       from.certificate_names = peer.certificate_names;
       from.certificate_subject = peer.certificate_subject;
+      from.has_empty_subject = peer.has_empty_subject;
     }
   } else if (trusts(peer.address)) {
     follow_proxies(asked, from);

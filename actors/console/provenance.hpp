@@ -2,7 +2,6 @@
 // foreign web page can make a browser send. The class is pure, and any thread may use it.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,7 +21,8 @@ struct provenance {
   /// rebinding). The text is empty if all names are known.
   std::string unknown_host = {};
   std::vector<std::string> certificate_names = {}; ///< A proxy's certificate does not count.
-  std::optional<std::string> certificate_subject = {};
+  std::string certificate_subject = {};
+  bool has_empty_subject = false; ///< The client has shown a certificate, and its subject is empty.
 };
 
 class provenance_rules {

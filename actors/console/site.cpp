@@ -176,9 +176,6 @@ void site::serve(http_message asked, const http_peer& peer, http_reply reply) {
     return send_answer(reply, answer_refusal(400, "a request by HTTP/1.1 needs the header Host"));
   auto from = rules_.judge(asked, peer);
   auto book = with_.access.current();
-  if (from.certificate_subject &&
-      book->ignores_subject(*from.certificate_subject, !from.certificate_names.empty()))
-    from.certificate_subject.reset();
   if (const auto why = why_no_json(with_.values, from))
     return send_answer(reply, answer_refusal(403, *why));
   if (const auto why = why_certificate_is_rejected(with_.values, *book, from))

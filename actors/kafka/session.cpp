@@ -133,7 +133,7 @@ std::string_view session::refusal() {
   // reports that all brokers are down. So the guard answers its first requests with their errors.
   // Under the old meaning of principals the connection keeps its subject, and is a stranger's.
   const bool learns_why = !connection_.client.subject_refusal.empty() &&
-                          !connection_.client.subject &&
+                          !connection_.client.subject_waits &&
                           (is(metadata_request::api.key) || is(find_coordinator_request::api.key) ||
                            is(init_producer_id_request::api.key));
   if (!introduces && !learns_why && !host_.knows(connection_)) {

@@ -46,6 +46,11 @@ bool needs_user_of_subject(const access_book& book, const client_listener& liste
   return book.follows_kafka() && (book.kafka_principals || !book.allows_everything());
 }
 
+void drop_subject(client_notes& client) noexcept {
+  client.subject.clear();
+  client.subject_waits = false;
+}
+
 // As in Kafka, the stored passwords are those of SCRAM, and a JAAS file has all users of PLAIN.
 bool accepts_stored_passwords(const client_notes& client) {
   return client.listener->users.empty() ||
@@ -90,7 +95,7 @@ std::uint32_t client_logins::payload_limit_of(const connection& which) {
 
 void client_logins::renew(connection& of) {
   const auto& current = of.client.current_caller();
-  if (of.client.subject) {
+  if (of.client.subject_waits) {
     log_in_subject(of, current);
   } else if (current.login && (!current.login->groups.empty() || current.login->unclear)) {
     auto who = book_->with_login(current, current.login);
@@ -178,7 +183,7 @@ std::optional<std::string_view> client_logins::log_in(connection& which, client_
     return too_many_groups_text;
   if (!count(which, who))
     return login_failure::too_many_connections;
-  which.client.subject.reset(); // The subject's user does not return when this login ends.
+  drop_subject(which.client); // The subject's user does not return when this login ends.
   which.client.subject_refusal.clear();
   which.client.login_edition = book_->edition;
   which.client.login_ends_ns =
@@ -196,8 +201,9 @@ void client_logins::identify(connection& which, const runtime::tls_session& tls)
     who.identities.push_back(wire::certificate_identity(each));
   (void)book();
   const auto subject = tls.peer_subject();
-  if (tls.peer_is_verified() && !book_->ignores_subject(subject, who.known()))
-    which.client.subject = subject;
+  which.client.subject = subject;
+  which.client.subject_waits =
+      tls.peer_is_verified() && !book_->ignores_subject(subject, who.known());
   if (book_->enabled && book_->age != cluster_age::unknown && !book_->kafka_principals &&
       !who.known() && !subject.empty())
     with_.access->note_unused_subject(subject);
@@ -206,12 +212,12 @@ void client_logins::identify(connection& which, const runtime::tls_session& tls)
 
 void client_logins::log_in_subject(connection& which, caller who) {
   auto& client = which.client;
-  if (client.subject && book_->age != cluster_age::unknown) {
-    auto login = book_->login_of_subject(*client.subject);
+  if (client.subject_waits && book_->age != cluster_age::unknown) {
+    auto login = book_->login_of_subject(client.subject);
     client.subject_refusal = login ? std::string{} : login.error();
     // Under the old meaning the subject stays, because a later book may still accept it.
     if (book_->kafka_principals)
-      client.subject.reset();
+      drop_subject(client);
     if (login) {
       who = book_->with_login(std::move(who), *std::move(login));
     } else if (needs_user_of_subject(*book_, *client.listener)) {

@@ -77,7 +77,8 @@ struct client_notes {
   std::string id; ///< The client names itself in Kafka's headers, or in Hello.
   /// The subject of the client's certificate waits here while it is no user and no login replaces
   /// it.
-  std::optional<std::string> subject;
+  std::string subject;
+  bool subject_waits = false;           ///< The subject itself may be empty.
   std::string subject_refusal;          ///< The sentence says why that subject is no user.
   std::shared_ptr<sasl_mechanism> sasl; ///< A login of LWP with several messages is under way.
   audit_budget audited;

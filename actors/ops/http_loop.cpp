@@ -326,6 +326,7 @@ void http_loop::route(connection& from) {
       from.socket.tls()->peer_is_verified()) {
     from.peer.certificate_names = from.socket.tls()->peer_identities();
     from.peer.certificate_subject = from.socket.tls()->peer_subject();
+    from.peer.has_empty_subject = from.peer.certificate_subject.empty();
   }
   if (of_site)
     return options_.site->serve(std::move(asked), from.peer, await_answer(from));

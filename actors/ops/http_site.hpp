@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,8 +17,9 @@ struct http_peer {
   std::string address;
   bool on_this_machine = false;
   bool encrypted = false;
-  std::vector<std::string> certificate_names = {};     ///< TLS has verified the names.
-  std::optional<std::string> certificate_subject = {}; ///< A certificate's subject may be empty.
+  std::vector<std::string> certificate_names = {}; ///< TLS has verified the names.
+  std::string certificate_subject = {};
+  bool has_empty_subject = false; ///< The peer has shown a certificate, and its subject is empty.
 };
 
 /// Sends an answer, but not before the steady clock shows `not_before_ns`. Any thread may call the

@@ -48,6 +48,26 @@ int login_status(const login_result<session_cookie>& outcome) {
 
 } // namespace
 
+TEST_CASE("console: the mapping rules decide before the node knows its cluster", "[console]") {
+  config::config values;
+  values.listeners.emplace_back();
+  access_book book;
+  book.age = cluster_age::unknown;
+  book.kafka_principals = false;
+  const auto is_rejected = [&](const std::string& rules, const provenance& from) {
+    book.subject_rules = principal_rules::parse(rules).value();
+    return why_certificate_is_rejected(values, book, from).has_value();
+  };
+  const std::string only_ann = "RULE:^CN=(ann)$/$1/";
+  const provenance spiffe{.certificate_names = {"spiffe://shop/eve"}, .has_empty_subject = true};
+  CHECK_FALSE(is_rejected(only_ann, {}));
+  CHECK_FALSE(is_rejected(only_ann, {.certificate_subject = "CN=ann"}));
+  CHECK(is_rejected(only_ann, {.certificate_subject = "CN=eve"}));
+  CHECK(is_rejected(only_ann, spiffe));
+  CHECK_FALSE(is_rejected(only_ann + ",DEFAULT", spiffe));
+  CHECK(is_rejected(only_ann + ",DEFAULT", {.has_empty_subject = true}));
+}
+
 TEST_CASE("console: only trusted proxies name the client", "[console]") {
   CHECK(provenance_of("10.0.0.1", "X-Forwarded-For: 192.0.2.1, 192.0.2.2, 10.0.0.2").address ==
         "192.0.2.2");

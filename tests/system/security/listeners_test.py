@@ -179,6 +179,7 @@ class Protocols(harness.Test):
         # The console needs a stored user, and operators give it the name that they already have.
         told = harness.lnc("user", "set", "ann", "--from", "-", server=opened, stdin=b"bob-s-secret\n")
         self.assertEqual(told.code, 0, told)
+        self.addCleanup(harness.lnc, "user", "remove", "ann", server=opened)
         words = ("--user", "ann", "topic", "list")
         self.assertEqual(harness.lnc(*words, server=guarded, env={"LANCE_PASSWORD": "sesame"}).code, 0)
         self.assertNotEqual(harness.lnc(*words, server=guarded, env=password).code, 0)
