@@ -24,38 +24,6 @@ bool continues_reset(const stored_event& last, const offsets_reset& entry) {
   });
 }
 
-bool is_same_position(const partition_offset& a, const partition_offset& b) noexcept {
-  return a.record && b.record ? a.record == b.record : a.offset == b.offset;
-}
-
-// Returns whether the entry sets only offsets that the event has replaced, to their former values.
-bool restores_former(const stored_event& last, const offsets_reset& entry) {
-  const auto restored = std::ranges::count_if(last.offsets, [&](const event_offset& each) {
-    const auto now =
-        std::ranges::lower_bound(entry.offsets, each.former.at, {}, &partition_offset::at);
-    return each.existed && now != entry.offsets.end() && now->at == each.former.at &&
-           is_same_position(each.former, *now);
-  });
-  return restored == std::ssize(entry.offsets);
-}
-
-// Returns whether the reset stays in effect on a partition that the entry omits. An undo omits only
-// those that the group has read again. A full entry may be followed by the rest.
-bool leaves_moved(const stored_event& last, const group_table::group_state& group,
-                  const offsets_reset& entry) {
-  if (last.kind != group_event_kind::reset || entry.offsets.size() == commit_offsets_max)
-    return false;
-  return std::ranges::any_of(last.offsets, [&](const event_offset& each) {
-    const auto& former = each.former;
-    const auto now = group.record_at(former.at);
-    if (!each.existed || !former.record || !now || former.record->value == each.end ||
-        std::ranges::binary_search(entry.offsets, former.at, {}, &partition_offset::at))
-      return false;
-    return each.end < former.record->value ? *now < former.record->value
-                                           : *now != former.record->value;
-  });
-}
-
 // Returns the parts of the listed gaps that lie in the range. A merged gap has no exact parts.
 std::vector<gap> gaps_within(const gap_book& book, topic_partition at, gap_range range) {
   std::vector<gap> parts;
@@ -161,8 +129,7 @@ void group_table::note_reset(const group_state& of, const offsets_reset& entry) 
                      .kind = group_event_kind::reset,
                      .by = entry.by,
                      .time_ms = entry.time_ms,
-                     .undoes = target != nullptr && restores_former(*target, entry) &&
-                               !leaves_moved(*target, of, entry)};
+                     .undoes = target != nullptr && is_undo_of(*target, of, entry)};
   add_replaced(event, of, entry);
   events_.age(entry.time_ms);
   add_event(std::move(event));

@@ -16,7 +16,44 @@ bool is_in_effect_exactly(const stored_event& event, const group_table::group_st
                               [](auto, auto after, auto now) { return now != after; });
 }
 
+// Returns whether the entry sets only offsets that the event has replaced, to their former values.
+bool restores_former(const stored_event& last, const offsets_reset& entry) {
+  const auto restored = std::ranges::count_if(last.offsets, [&](const event_offset& each) {
+    const auto now =
+        std::ranges::lower_bound(entry.offsets, each.former.at, {}, &partition_offset::at);
+    return each.existed && now != entry.offsets.end() && now->at == each.former.at &&
+           is_same_position(each.former, *now);
+  });
+  return restored == std::ssize(entry.offsets);
+}
+
+// Returns whether the reset stays in effect on a partition that the entry omits. An undo omits only
+// those that the group has read again. A full entry may be followed by the rest.
+bool leaves_moved(const stored_event& last, const group_table::group_state& group,
+                  const offsets_reset& entry) {
+  if (last.kind != group_event_kind::reset || entry.offsets.size() == commit_offsets_max)
+    return false;
+  return std::ranges::any_of(last.offsets, [&](const event_offset& each) {
+    const auto& former = each.former;
+    const auto now = group.record_at(former.at);
+    if (!each.existed || !former.record || !now || former.record->value == each.end ||
+        std::ranges::binary_search(entry.offsets, former.at, {}, &partition_offset::at))
+      return false;
+    return each.end < former.record->value ? *now < former.record->value
+                                           : *now != former.record->value;
+  });
+}
+
 } // namespace
+
+bool is_same_position(const partition_offset& a, const partition_offset& b) noexcept {
+  return a.record && b.record ? a.record == b.record : a.offset == b.offset;
+}
+
+bool is_undo_of(const stored_event& target, const group_table::group_state& group,
+                const offsets_reset& entry) {
+  return restores_former(target, entry) && !leaves_moved(target, group, entry);
+}
 
 bool was_undone(const stored_event& event, std::span<const stored_event> all) {
   return std::ranges::any_of(all, [&](const stored_event& later) {

@@ -20,6 +20,12 @@ namespace lance::cluster {
   });
 }
 
+[[nodiscard]] bool is_same_position(const partition_offset& a, const partition_offset& b) noexcept;
+
+/// `group` is the state from before the entry.
+[[nodiscard]] bool is_undo_of(const stored_event& target, const group_table::group_state& group,
+                              const offsets_reset& entry);
+
 /// `all` has the events of the event's group.
 [[nodiscard]] bool was_undone(const stored_event& event, std::span<const stored_event> all);
 
