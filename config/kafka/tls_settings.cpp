@@ -160,54 +160,78 @@ std::string take_shared(translation& to, const std::vector<listener_section>& li
   return first;
 }
 
-// Kafka has one list of cipher suites, and LANCE one for each version of TLS. As in Kafka, a
-// version without a suite is off.
+// Kafka has one list of cipher suites, and LANCE one for each version of TLS.
+struct suite_lists {
+  std::string of_1_2;
+  std::string of_1_3;
+  bool suits_own_clients = false; ///< lnc and the peers offer one of the suites of TLS 1.2.
+};
+
+std::optional<suite_lists> split_suites(const std::string& suites) {
+  suite_lists lists;
+  const auto offered = ':' + std::string{runtime::tls_default_ciphers} + ':';
+  for (const auto& each : runtime::comma_list(suites)) {
+    if (each == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") // Java lists this signal as a suite.
+      continue;
+    const auto name = runtime::openssl_suite_name(each);
+    if (!name)
+      return std::nullopt;
+    auto& list = each.find("_WITH_") != std::string::npos ? lists.of_1_2 : lists.of_1_3;
+    list += (list.empty() ? "" : ":") + *name;
+    lists.suits_own_clients |= offered.find(':' + *name + ':') != std::string::npos;
+  }
+  return lists;
+}
+
+void report_unshared_suites(broker_settings& settings, const std::string& suites,
+                            bool peers_use_tls) {
+  const std::string cure = ": add one of TLS 1.3, or one with ECDHE and either GCM or ChaCha20";
+  if (peers_use_tls)
+    settings.reject(suites, "has no suite that the nodes offer each other" + cure);
+  else
+    settings.note(suites, "has no suite that lnc offers. Warning: lnc cannot use TLS" + cure);
+}
+
+// As in Kafka, a version without a suite is off.
 void translate_versions(translation& to, const loaded& own, const std::string& versions,
-                        const std::string& suites) {
+                        const std::string& suites, bool peers_use_tls) {
   auto& settings = to.settings;
   const auto is_enabled = [&](std::string_view version) {
     return !settings.has(versions) || contains_any(settings.peek(versions), {version});
   };
-  bool has_1_2 = is_enabled("TLSv1.2");
-  bool has_1_3 = is_enabled("TLSv1.3");
-  if (!has_1_2 && !has_1_3)
+  if (!is_enabled("TLSv1.2") && !is_enabled("TLSv1.3"))
     return settings.reject(versions, "must include TLSv1.2 or TLSv1.3");
   const auto& tls = own.values.tls;
   const bool takes_suites =
       settings.has(suites) && (tls.ciphers.empty() || tls.ciphersuites.empty());
-  std::string of_1_2;
-  std::string of_1_3;
-  if (takes_suites) {
-    for (const auto& each : runtime::comma_list(settings.peek(suites))) {
-      if (each == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") // Java lists this signal as a suite.
-        continue;
-      const auto name = runtime::openssl_suite_name(each);
-      if (!name)
-        return settings.reject(suites, "has a suite that OpenSSL does not know: use the names "
-                                       "that `openssl ciphers -stdname` prints first");
-      auto& list = each.find("_WITH_") != std::string::npos ? of_1_2 : of_1_3;
-      list += (list.empty() ? "" : ":") + *name;
-    }
-    has_1_2 = has_1_2 && !of_1_2.empty();
-    has_1_3 = has_1_3 && !of_1_3.empty();
-    if (!has_1_2 && !has_1_3)
-      return settings.reject(suites, "has no suite for a version in ssl.enabled.protocols");
-  }
+  const auto lists = takes_suites ? split_suites(settings.peek(suites)) : suite_lists{};
+  if (!lists)
+    return settings.reject(suites, "has a suite that OpenSSL does not know: use the names "
+                                   "that `openssl ciphers -stdname` prints first");
+  const bool has_1_2 = is_enabled("TLSv1.2") && !(takes_suites && lists->of_1_2.empty());
+  const bool has_1_3 = is_enabled("TLSv1.3") && !(takes_suites && lists->of_1_3.empty());
+  if (!has_1_2 && !has_1_3)
+    return settings.reject(suites, "has no suite for a version in ssl.enabled.protocols");
   if (!has_1_2)
     to.set("tls.min_version", "1.3", is_enabled("TLSv1.2") ? suites : versions);
   else if (takes_suites)
-    to.set("tls.ciphers", of_1_2, suites);
-  if (!has_1_3 && tls.min_version != tls_version::tls_1_3)
+    to.set("tls.ciphers", lists->of_1_2, suites);
+  if (!has_1_3 && tls.min_version != tls_version::tls_1_3) {
     to.set("tls.ciphersuites", std::string{runtime::tls_no_suites},
            is_enabled("TLSv1.3") ? suites : versions);
-  else if (!of_1_3.empty())
-    to.set("tls.ciphersuites", of_1_3, suites);
+    if (takes_suites && !lists->suits_own_clients && tls.ciphers.empty() &&
+        tls.ciphersuites.empty())
+      report_unshared_suites(settings, suites, peers_use_tls);
+  } else if (!lists->of_1_3.empty()) {
+    to.set("tls.ciphersuites", lists->of_1_3, suites);
+  }
 }
 
 void translate_shared_tls(translation& to, const loaded& own,
-                          std::vector<listener_section> listeners) {
+                          std::vector<listener_section> listeners, bool peers_use_tls) {
   const auto versions = take_shared(to, listeners, "ssl.enabled.protocols");
-  translate_versions(to, own, versions, take_shared(to, listeners, "ssl.cipher.suites"));
+  translate_versions(to, own, versions, take_shared(to, listeners, "ssl.cipher.suites"),
+                     peers_use_tls);
   std::erase_if(listeners, [](const listener_section& each) {
     return each.has_sasl() || (each.certificates != client_auth::requested &&
                                each.certificates != client_auth::required);
@@ -227,7 +251,8 @@ void translate_tls(translation& to, const loaded& own, const node_listeners& nod
       with_tls.push_back(each);
     }
   const auto& of_peers = nodes.controller.has_tls() ? nodes.controller : nodes.inter_broker;
-  if (in_cluster && of_peers.has_tls()) {
+  const bool peers_use_tls = in_cluster && of_peers.has_tls();
+  if (peers_use_tls) {
     secure_peers(to, own, of_peers);
     with_tls.push_back(of_peers);
   } else if (in_cluster) {
@@ -235,7 +260,7 @@ void translate_tls(translation& to, const loaded& own, const node_listeners& nod
   }
   to.uses_tls = !with_tls.empty();
   if (to.uses_tls)
-    translate_shared_tls(to, own, std::move(with_tls));
+    translate_shared_tls(to, own, std::move(with_tls), peers_use_tls);
 }
 
 } // namespace lance::config::kafka

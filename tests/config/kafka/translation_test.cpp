@@ -139,6 +139,20 @@ TEST_CASE("Kafka's configuration: a version of TLS without a cipher suite is off
   CHECK(tls_of({suites + of_1_3}) == "1.3;;" + of_1_3);
   CHECK(tls_of({suites + of_1_3 + ", " + of_1_2}) == "1.2;ECDHE-RSA-AES256-GCM-SHA384;" + of_1_3);
   CHECK(tls_of({suites + "A", "LANCE_TLS_CIPHERS=B", "LANCE_TLS_CIPHERSUITES=C"}) == "1.2;B;C");
+  CHECK(tls_of({suites + "TLS_EMPTY_RENEGOTIATION_INFO_SCSV," + of_1_3}) == "1.3;;" + of_1_3);
+}
+
+TEST_CASE("Kafka's configuration: cipher suites that lnc and the peers do not offer") {
+  const std::string cbc = "KAFKA_SSL_CIPHER_SUITES=TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA384";
+  const auto alone = translated(with(secured(), {cbc}));
+  CHECK(alone.ok());
+  CHECK_THAT(text_of(alone.notices), Catch::Contains("lnc cannot use TLS"));
+  const auto cluster =
+      with(combined("C:SSL,IN:PLAINTEXT"),
+           {"KAFKA_SSL_KEYSTORE_LOCATION=/k.p12", "KAFKA_SSL_TRUSTSTORE_LOCATION=/t.p12"});
+  CHECK_THAT(text_of(translated(with(cluster, {cbc})).errors), Catch::Contains("each other"));
+  for (const auto* more : {",TLS_AES_256_GCM_SHA384", ",TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"})
+    CHECK(text_of(translated(with(cluster, {cbc + more})).errors) == std::string{});
 }
 
 TEST_CASE("Kafka's configuration: files as people save them") {
@@ -242,6 +256,11 @@ TEST_CASE("Kafka's configuration: what cannot be honoured stops the start") {
        "has no suite"},
       {{"KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1", "KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN",
         "KAFKA_CLIENT_USERS=ANONYMOUS", "KAFKA_CLIENT_PASSWORDS=a"},
+       "reserved"},
+      {{"KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:1", "KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN",
+        "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=SASL_PLAINTEXT", "KAFKA_CLIENT_USERS=a",
+        "KAFKA_CLIENT_PASSWORDS=a", "KAFKA_INTER_BROKER_USER=ANONYMOUS",
+        "KAFKA_INTER_BROKER_PASSWORD=b"},
        "reserved"},
       {with(secured(), {"KAFKA_LISTENER_NAME_SASL__SSL_PLAIN_SASL_JAAS_CONFIG=" +
                         plain_module("user_ANONYMOUS=\"a\";")}),
