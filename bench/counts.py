@@ -44,28 +44,21 @@ LIBRARY = re.compile(r"/libcaf_core\.so\.([0-9.]+)$", re.MULTILINE)
 
 
 def counted(ask: Ask, count: Callable[[counters.Work], tuple[int, ...]],
-            choose: Callable[[Sequence[int]], float], times: int = COUNTS) -> list[float]:
+            choose: Callable[[Sequence[int]], float], times: int = COUNTS,
+            length: int = REQUESTS) -> list[float]:
     """What `count` gives for one request: of each number, the one chosen from several counts."""
     def work() -> None:
-        for _ in range(REQUESTS):
+        for _ in range(length):
             ask()
     work()  # what is done once, or grows at first
     counts = [count(work) for _ in range(times)]
-    return [choose(each) / REQUESTS for each in zip(*counts, strict=True)]
+    return [choose(each) / length for each in zip(*counts, strict=True)]
 
 
 def undisturbed(counts: Sequence[int]) -> int:
     """The lowest decile of what single requests cost. Timers and the file system wake the lane
     during some requests, and during more of them on a slow disk, so a mean would judge the disk."""
     return sorted(counts)[len(counts) // 10]
-
-
-def allocations_between_upkeep(ask: Ask, tool: counters.Callgrind, broker: Broker) -> int:
-    """Returns the allocations that each request makes, from the quietest of many short counts."""
-    def work() -> None:
-        for _ in range(SHORT_REQUESTS):
-            ask()
-    return min(tool.count(broker, work)[1] for _ in range(SHORT_COUNTS)) // SHORT_REQUESTS
 
 
 def count_instructions(bindir: str, directory: str, cpu: list[str]) -> tuple[str, Figures]:
@@ -80,7 +73,8 @@ def count_instructions(bindir: str, directory: str, cpu: list[str]) -> tuple[str
         instructions, allocations = counted(ask, lambda work: tool.count(broker, work), min,
                                             SPREAD_COUNTS if name == SPREAD else COUNTS)
         if name == SPREAD:
-            allocations = allocations_between_upkeep(ask, tool, broker)
+            allocations = counted(ask, lambda work: tool.count(broker, work), min, SHORT_COUNTS,
+                                  SHORT_REQUESTS)[1]
         # Upkeep allocates by time, less than once in two requests.
         figures[name] = {"instructions": round(instructions), "allocations": round(allocations)}
     built = build_of(bindir, broker)
