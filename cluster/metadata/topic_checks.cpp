@@ -132,6 +132,10 @@ topic_verdict check_tiering(const topic_facts& facts, const topic_policy& before
 wire::topic_policy members_to_store(const topic_facts& facts, const topic_policy* current,
                                     const wire::topic_change_request& request) {
   auto members = with_retention_rule(facts, current, request);
+  // A topic of a single node has mode L1, which equals L2 only while it has one replica.
+  if (current != nullptr && current->replicas == 1 && current->mode == ack_mode::l1 &&
+      members.replicas > 1 && !members.mode)
+    members.mode = ack_mode::l2;
   if (current != nullptr && wire::ends_tiering(current->settings, members.settings))
     wire::set(members.settings, wire::remote_ended_setting, "once");
   else if (current != nullptr && wire::is_tiered(members.settings))

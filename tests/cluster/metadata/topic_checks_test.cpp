@@ -92,6 +92,19 @@ TEST_CASE("topic checks: a refusal keeps LWP's code, and names its cause by Kafk
         refusal_codes{errc::topic_exists, topic_already_exists});
 }
 
+TEST_CASE("topic checks: an unreplicated topic that gets replicas waits for a majority") {
+  const auto mode_after = [](std::uint32_t replicas, const wire::topic_policy& change) {
+    checked_cluster given;
+    const auto id = given.create({"t", {.replicas = replicas, .mode = ack_mode::l1}}).id;
+    const auto planned = plan_topic_change(given.facts(), id, {"t", change});
+    return given.topics.apply(planned.value()).value().row.policy.mode;
+  };
+  CHECK(mode_after(1, {.replicas = 3}) == ack_mode::l2);
+  CHECK(mode_after(1, {.replicas = 3, .mode = ack_mode::l1}) == ack_mode::l1);
+  CHECK(mode_after(1, {.replicas = 1}) == ack_mode::l1);
+  CHECK(mode_after(2, {.replicas = 3}) == ack_mode::l1);
+}
+
 TEST_CASE("topic checks: long values of all topics together are bounded") {
   checked_cluster given;
   const std::string longest(wire::long_setting_bytes_max, '1');
