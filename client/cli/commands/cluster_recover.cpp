@@ -1,9 +1,11 @@
 #include "client/cli/commands/cluster_recover.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <memory>
 #include <set>
+#include <thread>
 #include <utility>
 
 #include <CLI/CLI.hpp>
@@ -19,6 +21,8 @@
 namespace lance::client::cli {
 
 namespace {
+
+constexpr std::chrono::milliseconds startup_wait{5'000};
 
 bool is_among(const std::vector<node_id>& nodes, node_id node) {
   return std::ranges::count(nodes, node) > 0;
@@ -47,6 +51,23 @@ outcome<> check_lost_nodes(const wire::cluster_description& cluster,
                     cluster::name_of(node) + " is running: if its data is lost, stop it first");
   }
   return {};
+}
+
+// A node that has just been started takes a moment to connect.
+outcome<wire::cluster_description> watch_lost_nodes(admin& server,
+                                                    const std::vector<node_id>& lost) {
+  for (auto left = startup_wait; left.count() > 0; left -= look_again) {
+    const auto checked = server.describe_cluster({.logs = false}).and_then([&](const auto& seen) {
+      return check_lost_nodes(seen, lost);
+    });
+    if (!checked)
+      return tl::unexpected{checked.error()};
+    std::this_thread::sleep_for(look_again);
+  }
+  auto cluster = server.describe_cluster({});
+  if (const auto checked = cluster ? check_lost_nodes(*cluster, lost) : outcome<>{}; !checked)
+    return tl::unexpected{checked.error()};
+  return cluster;
 }
 
 // Only the controller can tell a log of consumer groups that needs the declaration from one that is
@@ -95,11 +116,9 @@ void warn_of_recovery(const context& shared, const recovery_plan& plan,
 
 exit_code recover_without(context& shared, const std::vector<node_id>& lost) {
   admin server{shared.connection()};
-  auto cluster = server.describe_cluster({});
+  auto cluster = watch_lost_nodes(server, lost);
   if (!cluster)
     return shared.give_up(cluster.error());
-  if (const auto checked = check_lost_nodes(*cluster, lost); !checked)
-    return shared.give_up(checked.error());
   const auto plan = plan_recovery(*std::move(cluster), lost);
   warn_of_recovery(shared, plan, lost);
   auto code = plan.waiting.empty() ? exit_code::done : exit_code::failed;

@@ -336,6 +336,10 @@ class Five(Losses):
             self.wait_replicated(topic, count, end)
         self.assertIn("node 4 is running", self.ask(first, "cluster", "recover", "--lost", "4", code=1).errors)
         cluster.kill([4, 5])
+        wait_for(lambda: self.ask(first, "cluster", "health", code=None).text, lambda text: "start nodes 4,5" in text)
+        cluster.launch([4])
+        self.assertIn("node 4 is running", self.ask(first, "cluster", "recover", "--lost", "4,5", code=1).errors)
+        cluster.kill([4])
         advice = re.compile(r"start nodes 4,5\. Only if their disks are gone for good \(may lose all records outside "
                             r"a bucket of 1 partition, and the newest records of \d+ partitions\): "
                             r"lnc cluster recover --lost 4,5\n")
