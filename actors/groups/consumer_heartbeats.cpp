@@ -315,8 +315,9 @@ void group_log::seat_consumer(const std::string& group, led_group& one, const st
   wanted.topics = topics;
   if (first) // else the group has one
     wanted.strategy = strategy;
-  if (state ==
-      nullptr) // as `lnc consume` wants it, which may join later; Kafka's clients have their own
+  // Kafka's clients have their own reset policy, and with any other the coordinator would store
+  // offsets for them. `lnc consume` can join, too. Only a choice of native members stays.
+  if (first && (state == nullptr || state->row.generation == 0 || state->classic))
     wanted.reset = cluster::reset_policy::earliest;
   const auto number = one.core.join(wanted);
   if (!number) {

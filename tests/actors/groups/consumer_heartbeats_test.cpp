@@ -461,6 +461,16 @@ TEST_CASE("consumer protocol: the partition of LWP's member does not fail the re
     CHECK(each.committed.has_value() == (each.topic == "own"));
 }
 
+TEST_CASE_METHOD(led_group, "consumer protocol: a partition without a commit gets no offset") {
+  consumer outsider{node, "", {}, {}, -1};
+  REQUIRE(outsider.commit(first_partition, 5) == error_code::none);
+  REQUIRE(a.join().error == error_code::none);
+  (void)a.beat();
+  REQUIRE(a.reads == both);
+  CHECK_FALSE(description_at(node).partitions.at(1).committed);
+  CHECK(node.join("lwp", 77).reset == wire::group_reset::earliest);
+}
+
 TEST_CASE("a group tells the protocol of its last commit") {
   const auto level = GENERATE(runtime::kafka_level, runtime::group_extensions_level);
   const bool stored = level == runtime::group_extensions_level;
