@@ -117,6 +117,7 @@ void metadata_actor::replica_part::open(const cluster::topic& topic,
   const bool uses_bucket = actor_.may_use_bucket();
   const bool follows_source = actor_.follows_source(topic.name);
   here_.at(log).follows_source = follows_source;
+  here_.at(log).is_only_copy = row.replicas.size() + row.leaving.size() == 1;
   opened_without_bucket_ = opened_without_bucket_ || !uses_bucket;
   const node_log_options node{actor_.directory_.path(), options.direct, options.linger_ns,
                               options.retention,
@@ -171,6 +172,9 @@ void metadata_actor::replica_part::remove(log_id log) {
   const auto name = known.topic;
   actor_.vanishes(name);
   const auto* row = actor_.contents_.places.find(log);
+  // A move has a step with both nodes. Without it nobody has copied the records: the cluster took
+  // this disk for lost.
+  const bool given_up = row != nullptr && (row->on(actor_.options_.node) || known.is_only_copy);
   actor_.send(
       actor_.routes_.ingestion[actor_.shard_of(log)],
       delete_log{log, caf::actor_cast<caf::actor>(&actor_),
@@ -180,7 +184,7 @@ void metadata_actor::replica_part::remove(log_id log) {
                    actor_.arrived(log, gone, refusal);
                    actor_.vanished(name, gone);
                  }),
-                 row != nullptr, row != nullptr && row->on(actor_.options_.node)});
+                 row != nullptr, given_up});
 }
 
 void metadata_actor::replica_part::caught_up(log_id log) {

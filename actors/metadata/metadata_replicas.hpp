@@ -65,6 +65,7 @@ class metadata_actor::replica_part {
     std::string topic;
     bool going = false;          ///< its files are being removed
     bool follows_source = false; ///< State of the topic when the log last got its policy.
+    bool is_only_copy = false;   ///< Its last placement had no other node.
   };
 
   struct restoring_log {

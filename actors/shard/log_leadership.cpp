@@ -156,6 +156,32 @@ bool log_replica::hand_over_if_blocked(std::uint64_t now_ns) {
   return true;
 }
 
+bool log_replica::has_damaged_batch() const {
+  return log_.files != nullptr && log_.files->damage().size() > 0;
+}
+
+// A follower cannot pass a batch that the leader cannot read, and the leader's replica is not
+// rebuilt before that follower is complete. True: a handover has begun.
+bool log_replica::hand_over_if_damaged(std::uint64_t now_ns) {
+  constexpr std::uint64_t attempt_interval_ns = 3 * s_in_ns;
+  if (!has_damaged_batch() || leads_->handover || now_ns < leads_->since_ns + attempt_interval_ns)
+    return false;
+  const auto lacks_damaged = [this](batch_number end) {
+    return log_.files->damage().has_any(end, log_.files->durable_next());
+  };
+  const bool is_awaited = std::ranges::any_of(core().followers(), [&](const auto& each) {
+    return shard_.peers.contains(each.node) && lacks_damaged(each.durable_end);
+  });
+  auto able = candidates();
+  std::erase_if(able, [&](const candidate& each) { return lacks_damaged(each.durable_end); });
+  const auto to = most_complete(able);
+  if (!is_awaited || !to)
+    return false;
+  leads_->since_ns = now_ns;
+  hand_over(*to);
+  return true;
+}
+
 // -- an impaired node: the decisions are cluster::impairment_judge's ---------------------------
 
 // A full or failed disk is not slow. hand_over_if_blocked() deals with it.
@@ -195,6 +221,7 @@ std::optional<std::uint64_t> log_replica::check_interval() const {
                ? turn_check_ns
                : placement_check_ns;
   const bool well_led = placed.wanted.front() == shard_.options.groups.self &&
+                        !has_damaged_batch() &&
                         std::ranges::none_of(core().followers(),
                                              [](const auto& each) { return each.speed.evicted(); });
   return well_led ? std::nullopt : std::optional{leader_check_ns};
@@ -223,7 +250,7 @@ void log_replica::resume_paced_reads() {
 }
 
 void log_replica::check(std::uint64_t now_ns) {
-  if (leads_ && !hand_over_if_blocked(now_ns))
+  if (leads_ && !hand_over_if_blocked(now_ns) && !hand_over_if_damaged(now_ns))
     follow_placement(now_ns);
   resume_paced_reads();
 }

@@ -262,6 +262,8 @@ class log_replica final : private cluster::replica_owner {
   void hold_if_cut_off();
   void watch_disk();
   bool hand_over_if_blocked(std::uint64_t now_ns);
+  [[nodiscard]] bool has_damaged_batch() const;
+  bool hand_over_if_damaged(std::uint64_t now_ns);
   [[nodiscard]] bool may_hand_back(node_id to, std::uint64_t now_ns);
   void follow_placement(std::uint64_t now_ns);
   [[nodiscard]] std::vector<candidate> candidates() const;

@@ -67,7 +67,7 @@ lance_fault_test("cluster, power cuts" SCRIPT cluster_power_test.py ARGS Cluster
 lance_fault_test("cluster, power cuts of all nodes" SCRIPT cluster_power_test.py ARGS ClusterRoom)
 lance_fault_test("cluster, troubled disks" SCRIPT cluster_disk_test.py)
 lance_fault_test("cluster, copies that come back" SCRIPT cluster_copies_test.py
-  ARGS Refused Full Gone Moved)
+  ARGS Refused Full Gone Unmounted Moved)
 lance_fault_test("cluster, copies that are lost or damaged" SCRIPT cluster_copies_test.py
   ARGS Lost Alone Damaged)
 lance_fault_test("cluster, damaged files" SCRIPT cluster_files_test.py)

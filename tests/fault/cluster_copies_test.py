@@ -7,6 +7,7 @@ away.
 
 import glob
 import os
+import pathlib
 import shutil
 import signal
 import struct
@@ -103,6 +104,27 @@ class Gone(Copies):
             lambda: not os.path.exists(os.path.join(segments, "gone"))))
         self.assertEqual(os.listdir(os.path.join(node.data_dir, "quarantine")), ["topic-gone-0"])
         self.assertTrue(os.path.exists(os.path.join(segments, "kept", "0")))
+
+
+class Unmounted(Copies):
+    def test_the_only_copy_on_a_disk_that_returns_is_kept(self):
+        self.start()
+        self.lnc("topic", "create", "only", "--replicas", "1")
+        self.lnc("produce", "--topic", "only", "--idempotent", "--data", "irreplaceable")
+        number = self.wait_row("only", lambda row: row.get("leader"))["leader"]
+        node, disk = self.cluster[number], os.path.join(harness.temp_dir(), "disk")
+        self.cluster.stop([number])
+        os.rename(node.data_dir, disk)
+        self.cluster.start([number])
+        self.wait_row("only", lambda row: row.get("leader") and number not in row["replicas"], 60)
+        self.cluster.stop([number])
+        shutil.rmtree(node.data_dir)
+        os.rename(disk, node.data_dir)
+        self.cluster.start([number])
+        self.assertTrue(harness.wait_until(
+            lambda: not os.path.exists(os.path.join(node.data_dir, "segments", "only", "0")), 60))
+        kept = pathlib.Path(node.data_dir, "quarantine").rglob("*.lnc")
+        self.assertTrue(any(b"irreplaceable" in each.read_bytes() for each in kept))
 
 
 class Moved(Copies):
@@ -280,7 +302,8 @@ class Alone(Copies):
 
 
 class Damaged(Copies):
-    def test_a_damaged_copy_is_replaced(self):
+    def damage_leader(self):
+        """Returns the preferred leader of the topic "hurt", and the text of its records."""
         self.start()
         self.lnc("topic", "create", "hurt")
         text = "".join(f"record {number} of a log\n" for number in range(20_000))
@@ -296,6 +319,23 @@ class Damaged(Copies):
             file.seek(200_000)
             file.write(b"\xa5" * 4096)
         node.start()
+        return node, text
+
+    def test_a_new_disk_is_filled_although_the_leader_has_a_damaged_batch(self):
+        node, text = self.damage_leader()
+        self.wait_row("hurt", lambda row: row.get("leader") == node.number, 60)
+        other = node.number % 3 + 1
+        self.cluster.kill([other])
+        self.cluster.wipe(other)
+        self.cluster.launch([other])
+        self.assertTrue(harness.wait_until(
+            lambda: "event=damaged_replica_quarantined" in node.log(), 90))
+        self.cluster.wait_ready([other])
+        self.cluster.wait_whole()
+        self.assertEqual(node.lnc("consume", "--topic", "hurt").text, text)
+
+    def test_a_damaged_copy_is_replaced(self):
+        node, text = self.damage_leader()
 
         def replaced():  # who reads notices the damage, once the node leads again
             self.lnc("--timeout", "3s", "consume", "--topic", "hurt", code=None)
