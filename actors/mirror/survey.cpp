@@ -67,7 +67,7 @@ class surveyor {
       remark("source",
              "LWP's byte offsets and topic ids are not the same here. Consumer groups and "
              "record numbers stay valid, and lnc mirror translate converts a stored offset. "
-             "Topic 0 and the offsets of consumers without a group are not copied, and the "
+             "Tees, topic 0 and the offsets of consumers without a group are not copied, and the "
              "plain Fetch of LWP v1 cannot read copied records");
     survey_groups();
     survey_acls();

@@ -7,6 +7,7 @@
 #include "cluster/mirror/catalog_settings.hpp"
 #include "cluster/mirror/mirrors_rows.hpp"
 #include "runtime/formats.hpp"
+#include "runtime/shell_word.hpp"
 #include "wire/compaction_settings.hpp"
 #include "wire/remote_settings.hpp"
 
@@ -50,13 +51,13 @@ class catalog_planner {
              {mirror_cause::name_exists, topic.name + " belongs to another link, or once did"});
       return;
     }
+    const bool has_new_id = !row.uuid.empty() && !topic.uuid.empty() && row.uuid != topic.uuid;
     if (!row.is_fetched())
-      return;
+      return note_left_behind(row, has_new_id);
     if (topic.error.is_set())
       return note(topic.name, topic.error);
     // A stop would drop the offsets that a recopy has saved, so it waits for the recopy's end.
     const bool may_stop = row.step != wire::mirror_step::restoring;
-    const bool has_new_id = !row.uuid.empty() && !topic.uuid.empty() && row.uuid != topic.uuid;
     if (may_stop && has_new_id)
       return stop(row, {mirror_cause::recreated, topic.name + " has the id " + topic.uuid +
                                                      " at the source, and had " + row.uuid});
@@ -173,6 +174,23 @@ class catalog_planner {
     if (const auto why = why_not_mirrored(topic); why.is_set())
       return note(topic.name, why);
     selected.push_back({&topic, nullptr});
+  }
+
+  // The row of an earlier topic keeps the link from copying one that the source has under its name.
+  void note_left_behind(const wire::mirror_topic& row, bool has_new_id) {
+    if (!(row.is_forked() ? has_new_id : row.deleted) || row.step != wire::mirror_step::none ||
+        !wire::matches_patterns(link_.topics, row.name) ||
+        round_.notes.size() == wire::mirror_link_notes_max)
+      return;
+    const std::string why =
+        row.deleted ? "it is not copied, because its copy was deleted. Exclude it, or run"
+                    : "the source has a new topic of this name, which is not copied. Exclude it, "
+                      "or delete the topic here and run";
+    round_.notes.push_back(
+        {wire::mirror_text("topic " + row.name),
+         {.detail = wire::mirror_text(
+              why + ": " + runtime::lnc_command("mirror recopy", {link_.name, row.name}))},
+         true});
   }
 
   [[nodiscard]] wire::mirror_topic new_row(const source_topic& topic) const {

@@ -109,7 +109,8 @@ mirror_tables mirror_tables_of(const mirrors& table, const metadata& topics,
                        {log_of(known->id)},
                        shape_settings_of(known->policy.settings),
                        known->policy.replicas,
-                       wire::kept_groups(known->policy.settings)};
+                       wire::kept_groups(known->policy.settings),
+                       limits_of(known->policy, {})};
     for (std::uint32_t partition = 1; partition < known->policy.partitions; ++partition) {
       const auto* placed = places.find(known->id, partition);
       if (placed == nullptr)

@@ -62,6 +62,7 @@ call_result<return_destination> find_return_destination(source_cluster& source,
   destination.batch_bytes_max = limit && *limit >= 0 ? static_cast<std::uint64_t>(*limit)
                                                      : std::numeric_limits<std::uint64_t>::max();
   destination.sets_times = wire::value_of(*settings, "message.timestamp.type") == "LogAppendTime";
+  destination.settings = *settings;
   return destination;
 }
 

@@ -15,6 +15,7 @@ struct return_destination {
   std::vector<std::int64_t> starts{}; ///< Its log start offsets.
   std::uint64_t batch_bytes_max = 0;
   bool sets_times = false; ///< The source's topic has LogAppendTime.
+  wire::topic_settings settings{};
 };
 /// Errors: those of the source, recreated, refused_by_source (it has too few partitions), and
 /// unreachable while a high watermark is below the end of its log.

@@ -6,6 +6,8 @@
 #include "cluster/mirror/catalog_acls.hpp"
 #include "cluster/mirror/return_reading.hpp"
 #include "wire/compaction_settings.hpp"
+#include "wire/kept_groups.hpp"
+#include "wire/known_settings.hpp"
 
 namespace lance::cluster::mirror {
 
@@ -34,6 +36,37 @@ void add_lost_records(std::vector<wire::mirror_note>& to, const source_partition
           ", which the source no longer has" +
           (reader == offsets.end() ? "" : ", and the group " + reader->group + " has not read all"),
       reader != offsets.end() || source_start - here.start > (here.end - here.start) / 10));
+}
+
+// The source's settings rule both clusters after the return. A renumbering also creates the topic
+// again here, without its own `--keep-for`.
+void add_shorter_retention(std::vector<wire::mirror_note>& to, const std::string& name,
+                           const mirrored_topic& here, const wire::topic_settings& source,
+                           bool renumber) {
+  const auto add = [&](std::string_view setting) {
+    to.push_back(loss_note("the source has " + std::string{setting} + '=' +
+                           std::string{wire::value_of(source, setting)} + " for " + name +
+                           ", and would delete records that this cluster keeps. Change it there"));
+  };
+  if (wire::is_compacted(source) && !wire::is_compacted(here.settings))
+    add("cleanup.policy");
+  if (!wire::has_retention(source))
+    return;
+  bool deletes = false;
+  for (const auto& [setting, own] :
+       {std::pair{wire::retention_ms_setting, here.limits.max_age_secs},
+        std::pair{wire::retention_bytes_setting, here.limits.max_bytes}}) {
+    const auto limit =
+        wire::retention_limit_of(setting, wire::value_of(source, setting)).value_or(0);
+    deletes = deletes || limit != 0;
+    if (limit != 0 && (own == 0 || limit < own))
+      add(setting);
+  }
+  const auto kept_there = wire::kept_groups(source);
+  for (const auto& group : here.kept_groups)
+    if (renumber && deletes && std::ranges::count(kept_there, group) == 0)
+      to.push_back(loss_note("the new copy of " + name + " lacks --keep-for " + group +
+                             ", so retention would delete what that group has not read"));
 }
 
 // Returns a time before the fork. A failed return has replaced that of the last order.
@@ -90,6 +123,7 @@ find_return_losses(const wire::mirror_link& link, const wire::mirror_topic& row,
     notes.push_back(
         loss_note("compaction may have removed tombstones of " + row.name +
                   " since its fork. Their keys would get the source's old values again"));
+  add_shorter_retention(notes, row.name, topic, destination.settings, renumber);
   const auto offsets = target.group_offsets(row.name);
   if (!offsets)
     return tl::unexpected{offsets.error()};

@@ -1,5 +1,5 @@
 // After a return the source rules the topic again. This code finds what that would undo: records
-// that only this cluster still has, deletions of keys, and revoked rights. `lnc` refuses such a
+// that only this cluster has or keeps, deletions of keys, and revoked rights. `lnc` refuses such a
 // return without --force.
 //
 // The function changes nothing, and blocks as the calls of the source and the target do.

@@ -26,6 +26,7 @@ struct mirrored_topic {
   wire::topic_settings settings{}; ///< The settings that were last copied from the source.
   std::uint32_t replicas = 1;
   std::vector<std::string> kept_groups{}; ///< The groups of `--keep-for`.
+  wire::retention limits{};               ///< An own topic's may differ from `settings`.
 };
 
 /// An immutable snapshot of the metadata that one node has applied. It may be stale.

@@ -9,6 +9,7 @@
 #include "client/cli/servers/mirror_wait.hpp"
 #include "runtime/shell_word.hpp"
 #include "runtime/uuid.hpp"
+#include "wire/kept_groups.hpp"
 
 namespace lance::client::cli {
 
@@ -134,8 +135,20 @@ class mirror_operation {
     return end_mirror_dry_run(shared_, plan);
   }
 
+  // The new copy of a topic has only what the source knows of.
+  void warn_of_own_setup(const std::string& name) const {
+    admin server{impatient(shared_)};
+    if (const auto found = server.list_tees(name); found && !found->tees.empty())
+      warn_of_loss(shared_, "the tees of topic '" + name + "': create them again afterwards");
+    if (const auto found = server.describe_topic(name);
+        found && !wire::kept_groups(found->topic.policy.settings).empty())
+      warn_of_loss(shared_, "--keep-for of topic '" + name + "': set it again afterwards");
+  }
+
   void warn_of(const wire::mirror_topic_status& topic) const {
     const auto& name = topic.row.name;
+    if (verb_ != mirror_verb::failover)
+      warn_of_own_setup(name);
     if (verb_ == mirror_verb::recopy)
       warn_of_lost_topic(shared_, name);
     else if (verb_ == mirror_verb::give_back)

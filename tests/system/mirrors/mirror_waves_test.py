@@ -409,6 +409,34 @@ class Records(Waves):
         self.operate("return", "--force")
         self.assertEqual(self.source.position(self.name, self.name)[0], 8)
 
+    def test_a_return_to_a_source_that_keeps_less_needs_force(self):
+        self.source.create(self.name, settings={"retention.ms": "3600000", "cleanup.policy": "compact,delete"})
+        self.follow()
+        self.operate("cutover", "--force", "--fence", "none")
+        words = ("mirror", "return", self.name, self.name)
+        self.site.lnc("topic", "set", self.name, "--keep-for", "billing")
+        self.site.lnc(*words, "--dry-run")
+        self.assertIn("--keep-for billing", self.site.refused(*words, "--renumber", "--yes"))
+        self.site.lnc("topic", "set", self.name, "--max-age", "30d", "--setting", "cleanup.policy=delete")
+        self.assertRegex(self.site.refused(*words), r"(?s)cleanup\.policy=compact.*retention\.ms=3600000")
+        self.source.lnc("topic", "set", self.name, "--max-age", "30d", "--setting", "cleanup.policy=delete")
+        self.site.lnc("tee", "create", self.name, "--to", "audit-" + self.name)
+        self.assertIn("the tees of topic", self.site.lnc(*words, "--renumber", "--force", "--yes", *PATIENCE).errors)
+
+    def test_a_new_topic_with_the_name_of_an_earlier_one_fails_the_check(self):
+        self.fill()
+        self.follow()
+        self.operate("failover")
+        self.source.lnc("topic", "delete", self.name, "--yes")
+        self.fill(3)
+        self.assertIn("has a new topic of this name", self.check(1).errors)
+        self.site.lnc("topic", "delete", self.name, "--yes")
+        self.assertIn("its copy was deleted", self.check(1).errors)
+        (recopy,) = self.commands()
+        self.site.lnc(*recopy, "--yes", *PATIENCE)
+        self.check()
+        self.assert_same()
+
     def test_a_late_return_of_a_compacted_topic_needs_force(self):
         self.source.lnc("topic", "create", self.name, "--setting", "cleanup.policy=compact")
         self.follow()
