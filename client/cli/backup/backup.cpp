@@ -576,7 +576,8 @@ class backup_command {
         const auto& end = topic.partitions[log->second->partition].end;
         saved_position position{topic.name, log->second->partition, *one.committed,
                                 one.committed_record, one.metadata};
-        if (position.offset > end.offset) { // the log was cut after a loss
+        // After a loss the log may have been cut, or end with a gap.
+        if (position.offset > end.offset || position.record > end.record) {
           position.offset = end.offset;
           position.record = end.record;
         }

@@ -13,21 +13,28 @@ copy_cursor::copy_cursor(const wire::log_begin& next, byte_offset end, bool resu
     tombstones_.resume();
 }
 
+bool copy_cursor::needs_log_start(const wire::batch_entry& batch,
+                                  const wire::batches_view& reply) const noexcept {
+  return !reply.head().compacted && wire::log_begin{batch.offset, batch.first_record} != next_;
+}
+
 copy_cursor::verdict copy_cursor::judge(const wire::batch_entry& batch,
-                                        const wire::batches_view& reply) noexcept {
+                                        const wire::batches_view& reply,
+                                        bool log_has_next) noexcept {
   const wire::log_begin found{batch.offset, batch.first_record};
   if (found.offset < next_.offset)
     return verdict::log_changed;
-  // Without a compacted part, only retention can have removed batches before this one.
+  // A log without a compacted part has gaps only where a restore from the bucket has lost records.
+  const auto start = log_has_next ? next_ : found;
   const auto bounds =
-      reply.compaction().value_or(wire::compaction_bounds{found.offset, found.record});
+      reply.compaction().value_or(wire::compaction_bounds{start.offset, start.record});
   const bool start_moved = bounds.first_offset > next_.offset;
   if (start_moved) {
     next_ = {std::min(bounds.first_offset, found.offset),
              std::min(bounds.first_record, found.record)};
     tombstones_ = {};
   }
-  if (found.record < next_.record || (!reply.head().compacted && found != next_))
+  if (found.record < next_.record)
     return verdict::log_changed;
   if (tombstones_.missed(next_.record, bounds.clean_end, bounds.horizon))
     return verdict::tombstones_missed;

@@ -1,5 +1,5 @@
 // Tracks how far a backup or an export has read a partition, and tells a loss by retention from a
-// gap that compaction has left. Pure; one thread.
+// gap that compaction or a restore has left. Pure; one thread.
 #pragma once
 
 #include <cstdint>
@@ -22,9 +22,15 @@ class copy_cursor {
   /// `resumes` says that an earlier run has copied the records before `next`.
   copy_cursor(const wire::log_begin& next, byte_offset end, bool resumes) noexcept;
 
+  /// Tells whether records are missing before the batch, and the reply does not say why.
+  [[nodiscard]] bool needs_log_start(const wire::batch_entry& batch,
+                                     const wire::batches_view& reply) const noexcept;
   /// Judges the batch that `reply` has just returned. The end may move (see copy_end.hpp).
-  [[nodiscard]] verdict judge(const wire::batch_entry& batch,
-                              const wire::batches_view& reply) noexcept;
+  /// `log_has_next` says that the log still started at or before next() after the reply.
+  [[nodiscard]] verdict judge(const wire::batch_entry& batch, const wire::batches_view& reply,
+                              bool log_has_next = false) noexcept;
+  /// The log has only a gap between next() and the end.
+  void end_at_gap() noexcept { end_ = next_.offset; }
   /// Moves behind the batch that was judged.
   void advance(const wire::batch_entry& batch, const wire::batches_view& reply) noexcept;
 

@@ -113,7 +113,7 @@ class export_command {
     for (unsigned retries = 0;; ++retries) {
       if (const auto copied = copy_stable_part(log, stable_end); copied != exit_code::done)
         return copied;
-      if (place_.offset >= end)
+      if (std::max(place_.offset, stable_end) >= end)
         return finish();
       unstable_reader reader{shared_.connection(), log, place_, end};
       const auto intact = reader.find_outcomes();
@@ -164,13 +164,18 @@ class export_command {
       const auto batch = fetcher.next(next);
       if (!batch)
         return fetch_trouble(batch.error());
-      if (!*batch && fetcher.log_end() >= cursor.end())
-        return overtaken_at(next);
-      if (!*batch)
+      if (!*batch && fetcher.log_end() < cursor.end())
         return stopped(exit_code::failed, "topic '" + options_.topic + "' ends at offset " +
                                               std::to_string(next.value) + ", before " +
                                               std::to_string(cursor.end().value));
-      const auto verdict = cursor.judge((*batch)->entry, fetcher.reply());
+      const auto at_gap = !*batch || cursor.needs_log_start((*batch)->entry, fetcher.reply())
+                              ? fetcher.reaches_back_to(next)
+                              : outcome<bool>{false};
+      if (!at_gap)
+        return fetch_trouble(at_gap.error());
+      if (!*batch)
+        return *at_gap ? exit_code::done : overtaken_at(next);
+      const auto verdict = cursor.judge((*batch)->entry, fetcher.reply(), *at_gap);
       if (verdict == copy_cursor::verdict::tombstones_missed)
         return stopped(exit_code::unavailable,
                        "topic '" + options_.topic +

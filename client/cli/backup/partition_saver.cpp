@@ -18,9 +18,10 @@ tried<saved_partition> partition_saver::save() {
   if (const auto kept = task_.from_start ? tried<>{} : keep_known(); !kept)
     return tl::unexpected{kept.error()};
   for (unsigned retries = 0;; ++retries) {
+    const auto stable_end = saved_.end.offset;
     if (const auto stable = save_stable_part(); !stable)
       return tl::unexpected{stable.error()};
-    if (saved_.end.offset >= task_.to.end.offset)
+    if (std::max(stable_end, saved_.end.offset) >= task_.to.end.offset)
       break;
     const auto complete = save_unstable_part();
     if (!complete)
@@ -56,7 +57,11 @@ tried<> partition_saver::save_stable_part() {
   }
   if (auto ended = end_slice(); !ended)
     return tl::unexpected{ended.error()};
-  if (cursor_.met_gaps())
+  const bool ends_with_gap =
+      cursor_.next().offset <= saved_.end.offset && cursor_.next().record < saved_.end.record;
+  if (ends_with_gap && saved_.slices.empty())
+    return retention_took_all();
+  if (cursor_.met_gaps() || ends_with_gap)
     saved_.end = cursor_.next();
   if (cursor_.next() != saved_.end)
     return gives_up(exit_code::unavailable,
@@ -192,14 +197,23 @@ tried<bool> partition_saver::broker_has(const saved_batch& batch) {
 
 // Nothing: the log ends there.
 tried<> partition_saver::take(const std::optional<wire::fetched_batch>& batch) {
-  if (!batch && fetcher_.log_end() >= cursor_.end())
-    return retention_took_all();
-  if (!batch)
+  if (!batch && fetcher_.log_end() < cursor_.end())
     return gives_up(exit_code::unavailable, place() + " ends at offset " +
                                                 std::to_string(cursor_.next().offset.value) +
                                                 ", before " + std::to_string(cursor_.end().value) +
                                                 ": run the command again");
-  const auto verdict = cursor_.judge(batch->entry, fetcher_.reply());
+  const auto at_gap = !batch || cursor_.needs_log_start(batch->entry, fetcher_.reply())
+                          ? fetcher_.reaches_back_to(cursor_.next().offset)
+                          : outcome<bool>{false};
+  if (!at_gap)
+    return fetch_trouble(at_gap.error());
+  if (!batch && !*at_gap)
+    return retention_took_all();
+  if (!batch) {
+    cursor_.end_at_gap();
+    return {};
+  }
+  const auto verdict = cursor_.judge(batch->entry, fetcher_.reply(), *at_gap);
   if (verdict == copy_cursor::verdict::tombstones_missed)
     return restart();
   if (verdict == copy_cursor::verdict::log_changed)

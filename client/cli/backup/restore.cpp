@@ -136,11 +136,12 @@ class restore_command {
         &restore_command::look_at_bucket, &restore_command::check_files,
         &restore_command::look_at_topics, &restore_command::look_at_limits,
         &restore_command::look_at_nodes,  &restore_command::look_at_formats};
-    constexpr std::array<stage, 8> deeds{
-        &restore_command::adopt_settings,      &restore_command::create_topics,
-        &restore_command::find_logs,           &restore_command::send_records,
-        &restore_command::translate_positions, &restore_command::delete_records,
-        &restore_command::set_groups,          &restore_command::add_rules};
+    constexpr std::array<stage, 9> deeds{
+        &restore_command::shut_out_clients, &restore_command::adopt_settings,
+        &restore_command::create_topics,    &restore_command::find_logs,
+        &restore_command::send_records,     &restore_command::translate_positions,
+        &restore_command::delete_records,   &restore_command::set_groups,
+        &restore_command::add_rules};
     for (const auto look : looks)
       if (const auto done = (this->*look)(); !done)
         return end_with(done.error());
@@ -150,6 +151,8 @@ class restore_command {
           const auto end = end_with(done.error());
           if (done.error().resumable)
             shared_.complain("the restore is incomplete: run it again with --resume");
+          if (own_rule_)
+            shared_.complain("only you have access until the restore has set the permissions");
           return end;
         }
     return tell();
@@ -559,6 +562,65 @@ class restore_command {
     return !options_.keep_settings && !plan.begun && !plan.difference.changed.empty();
   }
 
+  // No client may read a restored record that the saved permissions deny it. The first rule ends
+  // the access of all others. A DENY that may match the caller has to wait for the records.
+  tried<> shut_out_clients() {
+    if (state_.access.acls.empty() && state_.access.rules.empty())
+      return {};
+    const auto known = admin_.describe_access().value_or(wire::access_description{});
+    if (known.caller.empty())
+      return {};
+    const auto change = [this](const wire::access_change& what) -> tried<bool> {
+      const auto done = admin_.change_access(what);
+      if (done || done.error().code == errc::unsupported ||
+          done.error().code == errc::invalid_request) // add_rules() reports these refusals.
+        return done.has_value();
+      return gives_up(exit_code_of(done.error()), "permissions: " + to_text(done.error()));
+    };
+    if (known.authorizer.empty() && known.rules.empty() && known.acls.empty() &&
+        known.file_rules.empty()) {
+      const wire::rule_facts own{known.caller, "all", {"*"}};
+      const auto added = change(own);
+      if (!added)
+        return tl::unexpected{added.error()};
+      if (*added)
+        own_rule_ = own;
+    }
+    auto denials = state_.access.acls;
+    std::erase_if(denials, [own = wire::principal_of(known.caller)](const wire::acl& each) {
+      return each.permission == wire::acl_permission::allow || cluster::denies_group(each) ||
+             each.principal == own || each.principal == "User:*";
+    });
+    for (const auto batch : wire::in_batches(denials))
+      if (const auto added = change(wire::added_acls{{batch.begin(), batch.end()}}); !added)
+        return tl::unexpected{added.error()};
+    return {};
+  }
+
+  // The rule of shut_out_clients() stays if the saved permissions have it, or if the caller would
+  // be no administrator without it.
+  tried<> withdraw_own_rule() {
+    const auto own = std::exchange(own_rule_, std::nullopt);
+    if (!own)
+      return {};
+    auto saved = state_.access.rules;
+    if (has(saved, *own)) {
+      ++rules_;
+      return {};
+    }
+    if (!admin_.change_access(wire::withdrawn_rights{*own})) {
+      shared_.notice(printable_in_line("added the rule '" + own->identity +
+                                       " all *', so that you keep your own admin rights"));
+      return {};
+    }
+    std::erase_if(saved, [&](const auto& each) { return each.identity != own->identity; });
+    for (const auto& rule : saved) // The withdrawal also took these rights on `*`.
+      if (const auto added = admin_.change_access(rule); !added)
+        return gives_up(exit_code_of(added.error()),
+                        "access rule of " + rule.identity + ": " + to_text(added.error()));
+    return {};
+  }
+
   // A client that asks for a missing topic creates it with the defaults, which would delete the
   // restored records of a compacted topic after a week.
   tried<> adopt_settings() {
@@ -737,7 +799,9 @@ class restore_command {
   tried<> set_groups() {
     const auto plans = plans_by_name();
     groups coordinator{shared_.connection()};
+    troubles busy;
     for (const auto& group : state_.groups) {
+      bool has_members = false;
       std::map<log_id, byte_offset> reached;    // since the interrupted restore
       std::map<log_id, record_number> unplaced; // `reached` has only lower bounds for these logs.
       if (options_.resume) {
@@ -758,10 +822,14 @@ class restore_command {
       const auto set = [&]() -> tried<> {
         if (part.offsets.empty())
           return {};
-        if (const auto done = coordinator.set_offsets(part); !done)
-          return gives_up(exit_code_of(done.error()), "consumer group '" + group.name +
-                                                          "': " + to_text(done.error()) +
-                                                          "; stop its members");
+        const auto done = coordinator.set_offsets(part);
+        const auto subject = "consumer group '" + group.name + "'";
+        if (!done && done.error().code != errc::invalid_request)
+          return gives_up(exit_code_of(done.error()), subject + ": " + to_text(done.error()));
+        if (!done && !std::exchange(has_members, true))
+          busy.add({exit_code_of(done.error()),
+                    subject + " takes no offsets while it runs: stop its members, also those that "
+                              "read other topics"});
         part.offsets.clear();
         return {};
       };
@@ -800,7 +868,7 @@ class restore_command {
     if (const auto done = restore_group_configs(shared_, admin_, state_.groups); !done)
       return gives_up(exit_code_of(done.error()),
                       "the settings of consumer groups: " + to_text(done.error()));
-    return {};
+    return busy.any() ? told(busy) : tried<>{};
   }
 
   // Without rules every authenticated client may do everything. Servers refuse a first rule that
@@ -834,11 +902,12 @@ class restore_command {
       unset_rules_.insert(unset_rules_.begin(), refused->begin(), refused->end());
     }
     for (const auto& token : state_.access.tokens)
-      if (std::ranges::find(known.tokens, token.name, &wire::token_facts::name) ==
-          known.tokens.end())
+      if ((token.expires_s == 0 || token.expires_s > began_s_) &&
+          std::ranges::find(known.tokens, token.name, &wire::token_facts::name) ==
+              known.tokens.end())
         tokens_.push_back(token);
     tell_of_principals();
-    return add_quotas(known);
+    return add_quotas(known).and_then([this] { return withdraw_own_rule(); });
   }
 
   // The choice goes before the ACLs, because a DENY for a group fixes it.
@@ -941,10 +1010,16 @@ class restore_command {
                                               joined(rule.topics, ","), "--cluster"));
     for (const auto& acl : unset_acls_)
       commands.push_back("lnc acl add " + cluster::acl_arguments(acl, "--cluster"));
+    const auto lifetime = [this](const wire::token_facts& token) {
+      return token.expires_s == 0
+                 ? std::string{}
+                 : " --expires " + std::to_string(token.expires_s - began_s_) + 's';
+    };
     for (const auto& each : tokens_)
-      commands.push_back(each.password_256 != 0 || each.password_512 != 0
-                             ? runtime::lnc_command("user set", each.name)
-                             : runtime::lnc_command("token create", each.name, "--cluster"));
+      commands.push_back(
+          each.password_256 != 0 || each.password_512 != 0
+              ? runtime::lnc_command("user set", each.name)
+              : runtime::lnc_command("token create", each.name, "--cluster" + lifetime(each)));
     for (const auto& quota : unset_quotas_)
       commands.push_back(
           "lnc quota set " + runtime::shell_word(quota.identity) +
@@ -1061,6 +1136,8 @@ class restore_command {
   backup_state state_;
   std::vector<topic_plan> plans_;
   std::atomic<std::uint64_t> sent_bytes_{0};
+  const std::uint64_t began_s_ = runtime::real_clock{}.wall_ns() / s_in_ns;
+  std::optional<wire::rule_facts> own_rule_; ///< The restore has added it for the caller.
   std::size_t rules_ = 0;
   std::vector<wire::rule_facts> unset_rules_;
   std::size_t acls_ = 0;

@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "client/admin/admin.hpp"
 #include "client/cli/input/interrupt.hpp"
 
 namespace lance::client::cli {
@@ -22,6 +23,12 @@ outcome<std::optional<wire::fetched_batch>> batch_fetcher::next(byte_offset from
   log_end_ = more->head().end;
   fetched_ = *more;
   return fetched_->next();
+}
+
+outcome<bool> batch_fetcher::reaches_back_to(byte_offset offset) const {
+  return admin{options_}.lookup(log_, wire::lookup_kind::earliest).map([offset](const auto& start) {
+    return start.offset <= offset;
+  });
 }
 
 outcome<wire::batches_view> batch_fetcher::fetch(byte_offset from, std::uint32_t max_bytes) {

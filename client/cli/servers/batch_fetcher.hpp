@@ -24,6 +24,9 @@ class batch_fetcher {
   /// it if retention or compaction has deleted that batch. The result is empty at the end of the
   /// log, and is valid until the next call.
   [[nodiscard]] outcome<std::optional<wire::fetched_batch>> next(byte_offset from);
+  /// Asks whether the log starts at or before the offset. If so, records that are missing there
+  /// are a gap, and retention has not deleted them.
+  [[nodiscard]] outcome<bool> reaches_back_to(byte_offset offset) const;
   /// Where the log ended when next() asked for batches last.
   [[nodiscard]] byte_offset log_end() const noexcept { return log_end_; }
   /// Returns the reply from which next() has just returned a batch.

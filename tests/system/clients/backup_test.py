@@ -939,20 +939,55 @@ class Protected(Test):
         self.assertEqual((told["rules"], told["commands_left"]), (4, []))
         self.assertEqual(self.rules(new), saved)
 
-    def test_another_administrator_gets_commands_for_the_rules(self):
+    def test_another_administrator_keeps_a_rule_beside_the_saved_ones(self):
         saved = self.save_rules(("*", "consume", "public-*"), ("token:other", "admin", "*"))
         new = self.broker("first")
-        own = "lnc acl allow token:first all '*' --cluster"
-        for more in ((), ("--resume",)):
-            told = self.asked(new, "--json", "restore", self.directory, *more)
-            self.assertIn("your own admin rights", told.errors)
-            commands = told.json_lines()[-1]["commands_left"]
-            self.assertEqual((commands[0], len(commands)), (own, 5))
-            self.assertEqual(self.rules(new), [])
-        self.run_printed(commands, LANCE_SERVER=server_of(new), LANCE_TOKEN_FILE=new.secret)
+        told = self.asked(new, "--json", "restore", self.directory)
+        self.assertIn("your own admin rights", told.errors)
+        self.assertEqual(told.json_lines()[-1]["commands_left"], [])
         self.assertEqual(self.rules(new), sorted([*saved, "token:first  all  *"]))
         told = self.asked(new, "--json", "restore", self.directory, "--resume").json_lines()[-1]
         self.assertEqual((told["rules"], told["commands_left"]), (0, []))
+
+    def test_no_client_reads_records_before_their_acls_are_set(self):
+        old, new = self.broker(), self.broker("first")
+        for topic in ("news", "salaries"):
+            self.asked(old, "topic", "create", topic)
+            self.asked(old, "produce", "-t", topic, "--data", topic)
+        for group in ("busy", "idle"):
+            self.asked(old, "group", "reset", group, "-t", "news", "--to", "latest", "--create")
+        for resource in (("cluster", "kafka-cluster"), ("topic", "*"), ("group", "*")):
+            self.asked(old, "acl", "add", "User:root", "all", *resource)
+        self.asked(old, "acl", "add", "User:shop", "read", "topic", "news")
+        self.asked(old, "backup", self.directory)
+        shop = os.path.join(new.root, "shop.token")
+        with open(shop, "w", encoding="ascii") as file:
+            file.write(self.asked(new, "token", "create", "shop", "--cluster").text)
+        self.asked(new, "topic", "create", "news")
+        member = subprocess.Popen([harness.program("lnc"), "-s", server_of(new), "--token-file", new.secret,
+                                   "consume", "-t", "news", "--group", "busy", "--follow"],
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(member.wait)
+        self.addCleanup(member.kill)
+        wait_for(lambda: [each.get("members") for each in new.lnc(
+            "--token-file", new.secret, "--json", "group", "describe", "busy").json_lines()], any)
+        self.assertIn("group 'busy' takes no offsets", self.asked(new, "restore", self.directory, code=1).errors)
+        self.asked(new, "group", "describe", "idle")
+        self.asked(new, "consume", "-t", "salaries", token=shop, code=REFUSED)
+        member.terminate()
+        member.wait()
+        self.asked(new, "restore", self.directory, "--resume")
+        self.asked(new, "consume", "-t", "salaries", token=shop, code=REFUSED)
+        self.assertEqual(self.asked(new, "consume", "-t", "news", token=shop).text, "news\n")
+
+    def test_the_commands_for_tokens_keep_their_expiry(self):
+        old = self.broker()
+        for name, lifetime in (("gone", "1s"), ("day", "1d")):
+            self.asked(old, "token", "create", name, "--cluster", "--expires", lifetime)
+        self.asked(old, "backup", self.directory)
+        time.sleep(2)
+        (command,) = self.asked(self.broker(), "--json", "restore", self.directory).json_lines()[-1]["commands_left"]
+        self.assertRegex(command, r"^lnc token create day --cluster --expires 8\d{4}s$")
 
     def test_users_with_passwords_get_a_command_and_idle_principals_a_warning(self):
         old, new = self.broker(), self.broker(more='principals = "legacy"\n')

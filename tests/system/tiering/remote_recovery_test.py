@@ -208,6 +208,43 @@ class LostPartitions(Sites):
         site.problem("remote_folders_kept")
         self.assertIn(archived, self.store.objects())
 
+    def assert_backup_and_export_have(self, site, offsets, directory):
+        site.lnc("backup", f"{directory}/backup", "--strict")
+        site.lnc("export", "orders", "-o", f"{directory}/export")
+        other = self.new_site(has_bucket=False).start()
+        single = ("--replicas", 1, "--mode", "L1")
+        other.lnc("restore", f"{directory}/backup", *single)
+        other.lnc("import", f"{directory}/export", "--topic", "imported", *single)
+        for name in ("orders", "imported"):
+            self.assertEqual([(offset, int(value.split()[1])) for offset, _, value in other.records(name)],
+                             [(offset, offset) for offset in offsets])
+        return other
+
+    def test_a_backup_passes_the_gap_behind_the_restored_records(self):
+        site, directory = self.new_site(3).start(), harness.temp_dir()
+        topic = TieredTopic(site, "orders").create(TIERED, "--replicas", 1)
+        add_objects(2, topic)
+        self.proxy.refuse(only=lambda each: each.verb == "PUT" and each.key.startswith("logs/"))
+        topic.write()
+        self.lose(site)
+        self.assertEqual(site.end("orders"), 30)
+        other = self.assert_backup_and_export_have(site, range(20), directory)
+        self.assertEqual(other.position("current", "orders")[0], other.end("orders"))
+        site.write("orders", [b"orders 30"])
+        other = self.assert_backup_and_export_have(site, [*range(20), 30], directory)
+        self.assertEqual([other.position(each, "orders")[0] for each in ("current", "lagging")], [30, 15])
+
+    def test_a_backup_passes_the_gap_of_a_missing_object(self):
+        old, new = self.new_site().start(), self.new_site()
+        topic = TieredTopic(old, "orders").create()
+        add_objects(3, topic)
+        missing = next(key for key in self.store.objects(topic.folder()) if b"orders 10 " in self.store.get(key))
+        old.wait_state_stored()
+        old.kill()
+        self.store.delete(missing)
+        self.restore(new, "--yes")
+        self.assert_backup_and_export_have(new.start(), [*range(10), *range(20, 30)], harness.temp_dir())
+
 
 if __name__ == "__main__":
     harness.main()
