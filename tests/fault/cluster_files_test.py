@@ -13,7 +13,7 @@ from tests.fault import cluster_campaign
 from tests.system.lib import harness
 from tests.system.lib.waiting import wait_for
 
-EXIT_CODES = (1, 10)  # The start has failed, or has found corrupted data.
+EXIT_CODES = (1, 2, 10)  # The start has failed, lacks a file of the data directory, or has found corrupted data.
 BLOCK = 4096
 INDEX_SECONDS = 1  # A node has indexed its flushed batches within this time.
 ELECTION_SECONDS = 4  # Two nodes elect a leader within this time, if they may.
