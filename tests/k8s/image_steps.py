@@ -64,9 +64,11 @@ class Stage:
             mounts += f" && mount --bind {shlex.quote(self.cache)} cache"
         who = ["--userspec", user] if user else []
         change = shlex.join(["chroot", *who, ".", "/bin/sh", "-c", f"cd {self.directory} && {script}"])
+        # The compiler cache finds an object only under the locale that made it.
+        locale = {name: value for name, value in os.environ.items() if name.startswith(("LANG", "LC_"))}
         run(*NAMESPACES, "sh", "-c", f"{mounts} && exec {change}", cwd=self.root,
             env={"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
-                 "CCACHE_DIR": "/cache"})
+                 "CCACHE_DIR": "/cache", **locale})
 
     def copy(self, words, stages):
         source = ROOT
