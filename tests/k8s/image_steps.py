@@ -113,8 +113,8 @@ def build(place, cache):
             stage.copy(words, stages)
         elif word == "RUN":
             stage.inside(rest)
-        elif word in ("ARG", "ENV", "HEALTHCHECK"):
-            pass  # No argument is given, and `./dev containers` tests the other two.
+        elif word in ("ARG", "ENV", "HEALTHCHECK", "VOLUME"):
+            pass  # No argument is given, and `./dev containers` tests the others.
         elif word == "USER":
             stage.user = rest
         elif word == "ENTRYPOINT":
