@@ -138,7 +138,14 @@ outcome<> groups::delete_offsets(const std::string& group,
 }
 
 outcome<> groups::set_offsets(const wire::set_group_offsets_request& what) {
-  return tell(what, command::set_group_positions, command::set_group_offsets);
+  if (auto fits = judge_offsets(what); !fits)
+    return fits;
+  if (wire::encode_positions(what).size() <= wire::json_request_bytes_max)
+    return tell(what, command::set_group_positions, command::set_group_offsets);
+  const auto middle = what.offsets.begin() + std::ssize(what.offsets) / 2;
+  if (auto done = set_offsets({what.group, {what.offsets.begin(), middle}}); !done)
+    return done;
+  return set_offsets({what.group, {middle, what.offsets.end()}});
 }
 
 outcome<> groups::remove(const std::string& group) {

@@ -39,7 +39,8 @@ class groups {
   [[nodiscard]] outcome<> delete_offsets(const std::string& group,
                                          std::span<const wire::group_partition> partitions);
   /// Makes a group that does not exist, if the coordinator is no longer of 0.1. Errors:
-  /// invalid_request (a member reads one of the partitions).
+  /// invalid_request (a member reads one of the partitions). Offsets whose metadata exceeds the
+  /// 64 KiB of a request go in several requests, so an error may leave the first ones set.
   [[nodiscard]] outcome<> set_offsets(const wire::set_group_offsets_request& what);
   /// Its offsets too. Errors: invalid_request (it has members).
   [[nodiscard]] outcome<> remove(const std::string& group);

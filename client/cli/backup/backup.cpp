@@ -90,9 +90,12 @@ class backup_command {
       shared_.notice("the state before this one is dated " + show_time(last_time_s_) +
                      ", after this machine's clock: check the clocks of the machines that make "
                      "this backup (docs: Backup and restore)");
+    for (const auto& kind : hidden_)
+      shared_.complain(printable_in_line("warning: the backup lacks the " + kind +
+                                         " that your user may not see"));
     tell(dropped, missed, doubts.count);
-    return options_.strict && (!missed.empty() || doubts.count > 0) ? exit_code::incomplete
-                                                                    : exit_code::done;
+    const bool incomplete = !missed.empty() || doubts.count > 0 || !hidden_.empty();
+    return options_.strict && incomplete ? exit_code::incomplete : exit_code::done;
   }
 
  private:
@@ -183,6 +186,7 @@ class backup_command {
       if (!acls)
         return broker_trouble(acls.error());
       state_.access.acls = *std::move(acls);
+      hidden_ = std::exchange(state_.access.hidden, {});
     }
     const auto tees = admin_.list_tees();
     if (tees)
@@ -226,6 +230,27 @@ class backup_command {
     return {};
   }
 
+  // The list leaves out the topics that the user may not see. If a state lacked a saved topic for
+  // that reason, --keep would remove the topic's files.
+  tried<> require_saved_topics(const std::vector<wire::topic_info>& listed) {
+    std::set<std::string_view> expected{options_.except.begin(), options_.except.end()};
+    for (const auto& topic : listed)
+      expected.insert(topic.name);
+    troubles refused;
+    for (const auto& topic : previous_.topics) {
+      if (expected.contains(topic.name))
+        continue;
+      const auto told = admin_.describe_topic(topic.name);
+      if (!told && told.error().code != errc::topic_not_found)
+        refused.add({exit_code_of(told.error()), to_text(told.error())});
+    }
+    if (refused.any())
+      return gives_up(refused.tell(shared_),
+                      "no backup was made, because it would lack topics of the last one: get the "
+                      "permissions back, or leave them out with --except");
+    return {};
+  }
+
   tried<> look_at_topics() {
     auto listed = admin_.list_topics();
     if (!listed)
@@ -233,8 +258,12 @@ class backup_command {
     wire::topic_info unnamed;
     unnamed.name = default_topic;
     listed->insert(listed->begin(), unnamed);
+    const bool hides_topics = std::ranges::count(hidden_, "topics") > 0;
+    if (auto seen = hides_topics ? require_saved_topics(*listed) : tried<>{}; !seen)
+      return seen;
     for (const auto& name : options_.except)
-      if (std::erase_if(*listed, [&](const auto& topic) { return topic.name == name; }) == 0)
+      if (std::erase_if(*listed, [&](const auto& topic) { return topic.name == name; }) == 0 &&
+          !hides_topics)
         shared_.notice("--except: there is no topic '" + name + "'");
     std::vector<std::optional<wire::topic_description>> told(listed->size());
     troubles refused;
@@ -604,7 +633,8 @@ class backup_command {
                     {"new_bytes", amounts_.bytes.load()},
                     {"removed_states", dropped},
                     {"passed_over", json_of<json>(missed)},
-                    {"transactions_in_doubt", in_doubt}};
+                    {"transactions_in_doubt", in_doubt},
+                    {"hidden", hidden_}};
     shared_.answer(told, "saved " + show_time(state_.time_s) + ": " +
                              show_count(state_.topics.size(), "topic") + ", " +
                              show_count(state_.groups.size(), "consumer group") +
@@ -627,6 +657,7 @@ class backup_command {
   admin admin_;
   commit_watch commits_;
   bool has_transactions_ = false;
+  std::vector<std::string> hidden_; ///< The user may not see all "topics", or the "quotas".
   /// The state leaves out an open transaction of each of these producers, in these partitions. The
   /// pointers are valid until add_groups() removes the deleted topics.
   std::multimap<std::int64_t, saved_partition*> open_transactions_;
@@ -669,8 +700,8 @@ void add_backup(CLI::App& app, context& shared) {
       ->excludes(keep);
   list->excludes(except)->excludes(keep);
   command->add_flag("--strict", options->strict,
-                    "end with exit code 6 if retention removed records before they were saved, or "
-                    "if a committed transaction may be missing");
+                    "end with exit code 6 if retention removed records before they were saved, if "
+                    "a committed transaction may be missing, or if ACLs hide topics or quotas");
   command->callback([&shared, options] {
     shared.offline = options->list || options->verify;
     shared.action = [&shared, options] {

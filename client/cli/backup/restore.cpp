@@ -275,6 +275,8 @@ class restore_command {
     std::string other_guarantees{};
     /// A topic that exists is empty and begins at 0, but the saved one begins later.
     bool begins_too_early = false;
+    /// So many partitions of a topic that exists begin after their first saved record.
+    std::size_t begin_later = 0;
   };
 
   tried<> look_at_topics() {
@@ -452,6 +454,9 @@ class restore_command {
           task.from.offset > wanted.end.offset)
         return false;
       plan.begun = plan.begun || first != last || task.from != wanted.start;
+      if (first.record.value + task.shift.record.value >
+          std::max(wanted.start.record, wanted.deleted_before.value_or(record_number{})).value)
+        ++plan.begin_later;
       plan.tasks.push_back(task);
     }
     return true;
@@ -1059,6 +1064,10 @@ class restore_command {
     if (!plan.other_guarantees.empty())
       shared_.notice(topic +
                      "keeps other guarantees than the saved ones: " + plan.other_guarantees);
+    if (plan.begin_later > 0)
+      shared_.notice(topic + "lacks the oldest saved records of " +
+                     show_count(plan.begin_later, "partition") +
+                     ", because their logs begin later. Only a new topic can take these records");
   }
 
   exit_code tell() {

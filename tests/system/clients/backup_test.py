@@ -15,6 +15,7 @@ import subprocess
 import threading
 import time
 
+from tests.kafka import raw
 from tests.system.lib import clusters, harness, lwp
 from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import released_data_test
@@ -370,6 +371,17 @@ class OneNode(Test):
         end = self.empty(self.target, "orders")
         self.assertEqual(self.restore(self.target, "--resume")["sent_bytes"], 0)
         self.assertEqual(content(self.target)[0]["orders"][1][0][0], end)
+        self.assertIn("lacks the oldest saved records of 1 partition",
+                      self.lnc(self.target, "restore", self.directory, "--resume").errors)
+
+    def test_offsets_with_more_metadata_than_a_request_holds_are_restored(self):
+        self.create("orders", "--partitions", "40")
+        offsets = raw.listed([struct.pack(">iqi", each, 0, -1) + raw.text("m" * 4000) for each in range(40)])
+        commit = raw.text("wordy") + struct.pack(">i", -1) + raw.text("") + raw.listed([raw.text("orders") + offsets])
+        wait_for(lambda: raw.ask(self.old.address(), 8, 6, commit).read().endswith(b"\0\0"))
+        self.backup(self.server)
+        self.restore(self.target)
+        self.assertEqual(len(content(self.target)[1]["wordy"]), 40)
 
     def test_a_state_from_a_clock_that_was_ahead_does_not_hide_later_ones(self):
         self.create("orders")
@@ -979,6 +991,28 @@ class Protected(Test):
         self.asked(new, "restore", self.directory, "--resume")
         self.asked(new, "consume", "-t", "salaries", token=shop, code=REFUSED)
         self.assertEqual(self.asked(new, "consume", "-t", "news", token=shop).text, "news\n")
+
+    def test_a_topic_that_an_acl_hides_is_not_left_out_in_silence(self):
+        old = self.broker()
+        self.asked(old, "acl", "allow", "token:root", "all", "*", "--cluster")
+        self.asked(old, "acl", "allow", "token:nightly", "consume,admin", "*", "--cluster")
+        nightly = os.path.join(old.root, "nightly.token")
+        with open(nightly, "w", encoding="ascii") as file:
+            file.write(self.asked(old, "token", "create", "nightly", "--cluster").text)
+        for topic in ("news", "salaries"):
+            self.asked(old, "topic", "create", topic)
+            self.asked(old, "produce", "-t", topic, "--data", topic)
+
+        def backup(*words, code=DONE):
+            return self.asked(old, "--json", "backup", self.directory, "--keep", "1", *words, token=nightly, code=code)
+
+        self.assertEqual(backup("--strict").json_lines()[-1]["hidden"], [])
+        self.asked(old, "acl", "add", "User:nightly", "all", "topic", "salaries", "--deny")
+        self.assertIn("'salaries'", backup(code=REFUSED).errors)
+        self.asked(self.broker(), "restore", self.directory, "--topic", "salaries")
+        self.asked(old, "topic", "delete", "news", "--yes")
+        self.assertIn("lacks the topics that your user may not see", backup("--except", "salaries").errors)
+        self.assertEqual(backup("--strict", code=INCOMPLETE).json_lines()[-1]["hidden"], ["topics"])
 
     def test_the_commands_for_tokens_keep_their_expiry(self):
         old = self.broker()
