@@ -27,7 +27,10 @@ sasl_step plain_mechanism::step(byte_view message, const sasl_context& with) {
              turn_ns > with.now_ns) {
     return {.outcome = sasl_outcome::wait, .until_ns = turn_ns};
   } else {
-    const auto verdict = with.passwords.verify(*row, password, with.now_ns);
+    auto known = *row;
+    if (const auto hash = with.only_hash_of(*row))
+      std::erase_if(known.passwords, [&](const auto& each) { return each.hash != *hash; });
+    const auto verdict = with.passwords.verify(known, password, with.now_ns);
     if (verdict == password_check::verdict::later)
       return {.outcome = sasl_outcome::wait, .until_ns = with.passwords.next_turn_ns()};
     if (verdict == password_check::verdict::wrong)

@@ -15,6 +15,11 @@ const cluster::token_row* sasl_context::listener_user(std::string_view name) con
   return found != listener_users.end() ? &*found : nullptr;
 }
 
+std::optional<runtime::scram_hash>
+sasl_context::only_hash_of(const cluster::token_row& user) const noexcept {
+  return listener_user(user.name) == &user ? std::nullopt : only_hash;
+}
+
 client_login sasl_context::login_of(const cluster::token_row& user) const {
   return listener_user(user.name) == &user ? configured_user_login(user.name)
                                            : client_login{.user = user.name};
@@ -26,6 +31,16 @@ std::vector<std::string_view> sasl_mechanism_names(bool encrypted) {
   if (encrypted)
     names.insert(names.end(), {plain_mechanism_name, bearer_mechanism_name});
   return names;
+}
+
+std::optional<runtime::scram_hash> only_scram_hash(std::span<const std::string_view> offered) {
+  const auto has = [&](runtime::scram_hash hash) {
+    return std::ranges::count(offered, runtime::mechanism_name(hash)) > 0;
+  };
+  using enum runtime::scram_hash;
+  if (has(sha_256) == has(sha_512))
+    return std::nullopt;
+  return has(sha_256) ? sha_256 : sha_512;
 }
 
 result<std::unique_ptr<sasl_mechanism>>

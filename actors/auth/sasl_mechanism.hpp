@@ -66,9 +66,13 @@ struct sasl_context {
   std::uint64_t wall_ms = 0;
   std::span<const cluster::token_row> listener_users{};
   bool prefers_listener_users = false; ///< SCRAM does, too, because it stands in for PLAIN.
+  std::optional<runtime::scram_hash> only_hash{}; ///< only_scram_hash() of the listener.
 
   /// Returns the user that the client's listener defines under this name, or null.
   [[nodiscard]] const cluster::token_row* listener_user(std::string_view name) const noexcept;
+  /// Returns the one hash whose password counts for this user, or nothing if each counts.
+  [[nodiscard]] std::optional<runtime::scram_hash>
+  only_hash_of(const cluster::token_row& user) const noexcept;
   /// Returns the login of a user of the book or of the listener.
   [[nodiscard]] client_login login_of(const cluster::token_row& user) const;
 };
@@ -85,6 +89,10 @@ inline constexpr std::string_view plain_mechanism_name = "PLAIN";
 
 /// Returns the mechanisms that a listener offers by default. One that shows a secret needs TLS.
 [[nodiscard]] std::vector<std::string_view> sasl_mechanism_names(bool encrypted);
+/// Returns the hash if exactly one of SCRAM's two is offered. Kafka's tools change the password of
+/// one hash, so a user's password for the other may be outdated, and must not log in.
+[[nodiscard]] std::optional<runtime::scram_hash>
+only_scram_hash(std::span<const std::string_view> offered);
 /// Errors: unsupported (the name is not offered), io_failed (no random numbers).
 [[nodiscard]] result<std::unique_ptr<sasl_mechanism>>
 make_sasl_mechanism(std::string_view name, std::span<const std::string_view> offered);

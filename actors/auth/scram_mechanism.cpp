@@ -33,7 +33,7 @@ sasl_step scram_mechanism::challenge(std::string_view message, const sasl_contex
   if (row->expired(with.wall_ms / 1000))
     return sasl_step::refusal(user_, login_failure::expired);
   if (chooses_hash_ && !row->passwords.empty())
-    exchange_.set_hash(row->passwords.front().hash);
+    exchange_.set_hash(with.only_hash_of(*row).value_or(row->passwords.front().hash));
   const std::string name{runtime::mechanism_name(exchange_.hash())};
   password_ = row->password(exchange_.hash());
   if (!password_ && !row->passwords.empty()) {

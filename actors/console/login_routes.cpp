@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "actors/auth/audit_log.hpp"
+#include "actors/auth/sasl_mechanism.hpp"
 #include "actors/auth/trusted_issuers.hpp"
 #include "actors/clients/client_table.hpp"
 #include "actors/clients/report_service.hpp"
@@ -20,6 +21,18 @@ constexpr std::string_view console_client_id = "console";
 /// session's expiry, as 8 bytes in little endian, and the SHA-256 of its cookie.
 constexpr std::string_view logout_report = "logout";
 using logout_query = std::array<std::byte, 8 + sizeof(runtime::secret_hash)>;
+
+std::optional<runtime::scram_hash> only_hash_of_listeners(const config::config& values) {
+  std::vector<std::string_view> offered;
+  for (const auto& each : values.listeners) {
+    if (!each.has_sasl())
+      continue;
+    if (each.mechanisms.empty())
+      return std::nullopt;
+    offered.insert(offered.end(), each.mechanisms.begin(), each.mechanisms.end());
+  }
+  return only_scram_hash(offered);
+}
 
 void audit_session(const visitor& client, std::string_view command) {
   audit_log::allowed({.identity = client.who.name(),
@@ -158,9 +171,9 @@ class failed_logins {
 
 login_routes::login_routes(const surroundings& with)
     : with_(with), failures_(std::make_shared<failed_logins>(with)),
-      sessions_(std::make_shared<sessions>(with.time, with.access.logins(),
-                                           with.values.console.session_s,
-                                           std::bind_front(&failed_logins::note, failures_))) {
+      sessions_(std::make_shared<sessions>(
+          with.time, with.access.logins(), with.values.console.session_s,
+          std::bind_front(&failed_logins::note, failures_), only_hash_of_listeners(with.values))) {
   with.reports.provide(std::string{logout_report},
                        [all = sessions_](const report_call& call) -> result<std::string> {
                          if (!call.who.node)

@@ -91,13 +91,14 @@ bool session_cookie::proves(const cluster::token_row& row) const {
   return is_secret_of(row, masked_secret(*this, row, proof));
 }
 
-std::optional<std::string> session_secret(const cluster::token_row& row,
-                                          std::string_view password) {
+std::optional<std::string> session_secret(const cluster::token_row& row, std::string_view password,
+                                          std::optional<runtime::scram_hash> only_hash) {
   if (row.passwords.empty() && is_secret_of(row, password))
     return std::string{password};
   for (const auto& each : row.passwords)
-    if (auto key = runtime::client_key(each, as_bytes(password)); is_secret_of(row, key))
-      return key;
+    if (each.hash == only_hash.value_or(each.hash))
+      if (auto key = runtime::client_key(each, as_bytes(password)); is_secret_of(row, key))
+        return key;
   return std::nullopt;
 }
 

@@ -41,8 +41,9 @@ struct session_cookie {
 };
 
 /// Returns the secret for sign() if `password` is the user's password or the token itself. The
-/// function computes for milliseconds.
-[[nodiscard]] std::optional<std::string> session_secret(const cluster::token_row& row,
-                                                        std::string_view password);
+/// function computes for milliseconds. With `only_hash` the passwords of other hashes do not count.
+[[nodiscard]] std::optional<std::string>
+session_secret(const cluster::token_row& row, std::string_view password,
+               std::optional<runtime::scram_hash> only_hash = {});
 
 } // namespace lance::actors::console

@@ -77,7 +77,7 @@ login_result<session_cookie> sessions::log_in(const access_book& book, std::stri
   if (row == nullptr)
     return book.complete ? refuse(login_fault::unknown_user, user, address) : tokens_not_loaded();
   const auto began_ns = time_.steady_ns();
-  const auto secret = session_secret(*row, password);
+  const auto secret = session_secret(*row, password, only_hash_);
   if (!secret)
     return refuse(login_fault::wrong_password, user, address, began_ns);
   if (row->expired(now_s()))

@@ -42,9 +42,11 @@ class sessions {
       std::function<void(login_fault, std::string_view user, std::string_view address)>;
 
   /// The console shares `throttle` with SASL, so a second protocol gives no further guesses.
+  /// `only_hash` is the only_scram_hash() of all listeners together.
   sessions(const runtime::clock& time, login_throttle& throttle, std::uint64_t lifetime_s,
-           fault_listener on_fault)
-      : time_(time), throttle_(throttle), lifetime_s_(lifetime_s), on_fault_(std::move(on_fault)) {}
+           fault_listener on_fault, std::optional<runtime::scram_hash> only_hash = {})
+      : time_(time), throttle_(throttle), lifetime_s_(lifetime_s), on_fault_(std::move(on_fault)),
+        only_hash_(only_hash) {}
 
   /// Returns the name of a token.
   [[nodiscard]] login_result<std::string>
@@ -73,6 +75,7 @@ class sessions {
   login_throttle& throttle_;
   const std::uint64_t lifetime_s_;
   const fault_listener on_fault_;
+  const std::optional<runtime::scram_hash> only_hash_;
   std::mutex guard_;
   std::set<session_id> verified_;
   std::set<session_id> ended_;

@@ -212,6 +212,14 @@ void client_logins::identify(connection& which, const runtime::tls_session& tls)
 
 void client_logins::log_in_subject(connection& which, caller who) {
   auto& client = which.client;
+  // Without authentication no request is checked, and so none would wait for the cluster's age.
+  if (client.subject_waits && book_->age == cluster_age::unknown && !book_->enabled &&
+      client.listener->login == listener_login::none &&
+      book_->wants_kafka_principals.value_or(true))
+    if (const auto user = book_->subject_rules.user_of(client.subject); !user) {
+      report_failure(which, {}, "the certificate names no user: " + user.error());
+      return which.close();
+    }
   if (client.subject_waits && book_->age != cluster_age::unknown) {
     auto login = book_->login_of_subject(client.subject);
     client.subject_refusal = login ? std::string{} : login.error();
@@ -269,7 +277,9 @@ sasl_step client_logins::take_sasl_step(connection& from, sasl_mechanism& mechan
                 .now_ns = from.now_ns(),
                 .wall_ms = with_.host.wall_ms(),
                 .listener_users = from.client.listener->users,
-                .prefers_listener_users = has_only_own_passwords});
+                .prefers_listener_users = has_only_own_passwords,
+                .only_hash = only_scram_hash(
+                    from.client.listener->offered_mechanisms(from.client.encrypted))});
   if (step.outcome == sasl_outcome::accepted && step.login.origin == login_origin::stored &&
       has_only_own_passwords)
     if (const auto* row = book_->tokens.find(step.login.user); row && !row->passwords.empty()) {

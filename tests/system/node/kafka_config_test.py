@@ -1,5 +1,8 @@
 """Nodes start from Kafka's configuration, and serve Kafka's clients as it says."""
 
+import contextlib
+import http.client
+import json
 import signal
 import socket
 import ssl
@@ -7,7 +10,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from tests.kafka import tools
+from tests.kafka import raw_line, tools
 from tests.kafka.mirror_sites import Endpoint
 from tests.system.lib import certificates, clusters, harness
 from tests.system.lib.waiting import wait_for
@@ -212,6 +215,61 @@ class KafkaConfiguration(harness.Test):
         self.assertIsNone(send(client(node, **login("admin"))))
         self.assertEqual(send(client(node, **login("ann"))), "TOPIC_AUTHORIZATION_FAILED")
         self.assert_hides_password(node)
+
+    def test_only_the_password_of_the_offered_scram_mechanism_logs_in(self):
+        from confluent_kafka.admin import AdminClient, ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion
+
+        node = self.node(LISTENERS="SASL_PLAINTEXT://127.0.0.1:0",
+                         **self.sasl | {"SASL_ENABLED_MECHANISMS": "PLAIN,SCRAM-SHA-512"}).start()
+        lnc(node, "--user", "admin", "user", "set", "bob", "--from", "-", stdin=b"old\n",
+            env={"LANCE_PASSWORD": PASSWORD})
+        admin = AdminClient(client(node, **login("admin")))
+        change = UserScramCredentialUpsertion("bob", ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 4096), b"new")
+        admin.alter_user_scram_credentials([change])["bob"].result(SECONDS)
+        host, port = client(node)["bootstrap.servers"].split(":")
+
+        def by_lnc(password):
+            return harness.lnc("--user", "bob", "topic", "list", server=f"{host}:{port}",
+                               env={"LANCE_PASSWORD": password}).code == 0
+
+        def by_plain(password):
+            with contextlib.closing(raw_line.Line((host, int(port)))) as line:
+                return line.log_in_plainly("bob", password)
+
+        def by_console(password):
+            def status():
+                with contextlib.closing(http.client.HTTPConnection(*node.address("http"), timeout=SECONDS)) as page:
+                    page.request("POST", "/api/login", json.dumps({"user": "bob", "password": password}),
+                                 {"Content-Type": "application/json"})
+                    return page.getresponse().status
+
+            return wait_for(status, lambda code: code != http.HTTPStatus.TOO_MANY_REQUESTS) == http.HTTPStatus.OK
+
+        wait_for(lambda: by_lnc("new"))
+        for log_in in (by_lnc, by_plain, by_console):
+            self.assertEqual([log_in("new"), log_in("old")], [True, False], log_in.__name__)
+
+    def test_a_starting_node_rejects_a_certificate_that_no_rule_maps(self):
+        made = certificates.Certificates(str(self.root))
+        made.make("node", made.authority("ca"))
+        made.make("stranger", "ca", names=None)
+        (self.root / "node.pem").write_text(
+            (self.root / "node.key").read_text() + (self.root / "node.crt").read_text())
+        port, *peers = clusters.free_ports(4)
+        self.node(
+            NODE_ID=1, PROCESS_ROLES="broker,controller", CONTROLLER_LISTENER_NAMES="CONTROLLER",
+            CONTROLLER_QUORUM_VOTERS=",".join(f"{at}@127.0.0.1:{each}" for at, each in enumerate(peers, 1)),
+            LISTENERS=f"SSL://127.0.0.1:{port},CONTROLLER://127.0.0.1:{peers[0]}", INTER_BROKER_LISTENER_NAME="SSL",
+            LISTENER_SECURITY_PROTOCOL_MAP="SSL:SSL,CONTROLLER:SSL", SSL_CLIENT_AUTH="required",
+            SSL_KEYSTORE_LOCATION=self.root / "node.pem", SSL_TRUSTSTORE_LOCATION=made.path("ca.crt"),
+            SSL_PRINCIPAL_MAPPING_RULES="RULE:^CN=(node)$/$1/").launch()
+
+        def create():
+            return harness.lnc("--tls-ca", made.path("ca.crt"), "--tls-cert", made.path("stranger.crt"), "--tls-key",
+                               made.path("stranger.key"), "--timeout", "2s", "topic", "create", "orders",
+                               server=f"127.0.0.1:{port}").errors
+
+        wait_for(create, lambda errors: "closed the connection" in errors)  # It does not wait for the other nodes.
 
     def start_three(self, protocols, **variables):
         ports = dict(enumerate(clusters.free_ports(3), 1))
