@@ -100,6 +100,7 @@ fetcher::plan fetcher::plan_final_gap(byte_offset from) {
   constexpr auto length = wire::kafka::batch_head_bytes;
   reply_->start_record = record_number{visible_.records.value - 1};
   reply_->next = visible_.end;
+  reply_->batch_count = 1;
   entries_.push_back({from, reply_->start_record, now_.wall_ns, 1, length, true, true});
   return {from, from, wire::batch_entry_bytes + length, true};
 }

@@ -420,6 +420,9 @@ result<fetcher::plan> fetcher::plan_batches() {
   if (wanted.start > committed_.offset)
     return fail(errc::offset_out_of_range);
   const auto from = visible_.readable_from(*log_, wanted.start);
+  if (from == visible_.end && from.value > 0 && reads_gaps() &&
+      wanted.record.value_or(visible_.records) < visible_.records)
+    return plan_final_gap(byte_offset{from.value - 1}); // The last records are lost.
   if (from >= visible_.end)
     return plan_no_batches(from);
   return log_->compacted() == nullptr ? plan_segments(from) : plan_compacted_log(from);

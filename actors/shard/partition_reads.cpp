@@ -118,8 +118,12 @@ void log_readers::watch(log_watches::entry& one) {
     watch_chunk(*log, one, !placed);
   }
   const auto& seen = log->replica.visible();
-  watches_.add(one, log->watchers,
-               extent_from(seen.readable_from(*log->files, one.start), seen, *log->files));
+  auto start = seen.readable_from(*log->files, one.start);
+  // The last records are lost. A reader among them has a blank batch to get, which passes them.
+  if (start == seen.end && start.value > 0 && placed &&
+      one.record.value_or(seen.records) < seen.records)
+    one.start = start = byte_offset{start.value - 1};
+  watches_.add(one, log->watchers, extent_from(start, seen, *log->files));
 }
 
 void log_readers::tell_watchers(shard_log& log, bool all) {

@@ -445,7 +445,8 @@ void unhealthy_partitions(const health_facts& facts, std::vector<finding>& to) {
       missing.add(each, "another program deleted their files",
                   internal ? internal_log_remedy(each.topic)
                            : "stop the node, put the files back and start it; else consumers pass "
-                             "over these records (the event records_missing names them)");
+                             "over these records (the event records_missing names them), but "
+                             "read_committed stops at a transaction whose marker is among them");
     else if (each.state == "not_open")
       read_only.add(each, "it could not be opened",
                     "the log of the node says why; then: " + unfence);

@@ -5,6 +5,7 @@ and no number is given out again."""
 import os
 import shutil
 
+from tests.kafka import tools
 from tests.system.lib import harness
 from tests.system.lib.waiting import wait_for
 
@@ -106,6 +107,19 @@ class MissingFiles(harness.Test):
         before = self.partition()
         self.delete(-1)
         self.assert_numbers_go_on(before)
+
+    def test_a_kafka_consumer_reaches_the_end_without_a_new_record(self):
+        tools.use_python_clients()
+        from confluent_kafka import Consumer, KafkaError, TopicPartition
+
+        self.delete(-1)
+        for level in ("read_committed", "read_uncommitted"):
+            consumer = Consumer({"bootstrap.servers": "%s:%d" % self.broker.address(), "group.id": "g",
+                                 "isolation.level": level, "enable.partition.eof": True})
+            self.addCleanup(consumer.close)
+            consumer.assign([TopicPartition("t", 0, 0)])
+            end = wait_for(lambda consumer=consumer: consumer.poll(1), lambda told: told is not None and told.error())
+            self.assertEqual((end.error().code(), end.offset()), (KafkaError._PARTITION_EOF, 12))
 
     def test_all_segments_after_a_kill(self):
         before = self.partition()
