@@ -177,8 +177,11 @@ class catalog_planner {
   }
 
   // The row of an earlier topic keeps the link from copying one that the source has under its name.
+  // After a cut-over the source's topic is retired, but after a failover it may still be in use.
   void note_left_behind(const wire::mirror_topic& row, bool has_new_id) {
-    if (!(row.is_forked() ? has_new_id : row.deleted) || row.step != wire::mirror_step::none ||
+    const bool is_left =
+        row.is_forked() ? has_new_id || (row.deleted && row.order.failover) : row.deleted;
+    if (!is_left || row.step != wire::mirror_step::none ||
         !wire::matches_patterns(link_.topics, row.name) ||
         round_.notes.size() == wire::mirror_link_notes_max)
       return;

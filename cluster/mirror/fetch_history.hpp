@@ -35,6 +35,11 @@ struct tail_search {
 [[nodiscard]] call_results<copied_tail> find_checked_tails(target_cluster& target,
                                                            std::span<const tail_search> logs);
 
+/// Returns true if the source's batch can be the original of the copied one.
+[[nodiscard]] bool is_same_batch(const wire::kafka::batch_head& copy,
+                                 const wire::kafka::batch_head& original,
+                                 bool is_compacted) noexcept;
+
 /// Returns true if the source's response for the tail's epoch shows that it has lost the tail.
 [[nodiscard]] bool is_truncated(const copied_tail& tail, const source_epoch_end& response) noexcept;
 
@@ -48,10 +53,18 @@ struct tail_search {
 struct copied_topic {
   const wire::mirror_topic* row = nullptr;
   std::span<const log_id> logs{};
+  std::uint32_t first = 0; ///< The partition of the first log.
 };
 /// Returns the diverging offsets of several topics, with batched requests to source and target.
 [[nodiscard]] std::vector<call_results<std::int64_t>>
 find_partings(source_cluster& source, target_cluster& target, std::span<const copied_topic> topics);
+
+/// Returns for each log of a forked topic the offset below which both sides have the same records.
+/// That is the fork, unless the source has lost copied records, before the fork was made or since.
+[[nodiscard]] call_result<std::vector<std::int64_t>> find_common_ends(source_cluster& source,
+                                                                      target_cluster& target,
+                                                                      const source_topic& there,
+                                                                      const copied_topic& topic);
 
 /// Returns mirror_fork::returned of a partition, or -1.
 [[nodiscard]] std::int64_t returned_end(const wire::mirror_topic& row,

@@ -228,19 +228,6 @@ std::optional<fetch_moment> completed_moment(fetch_cursor& cursor, std::int64_t 
   return passed ? std::optional{passed->sent} : std::nullopt;
 }
 
-// Compaction may remove records of a batch, or all of it, but changes neither its offsets nor its
-// producer, and no timestamp of a record.
-bool is_same_batch(const wire::kafka::batch_head& copy, const wire::kafka::batch_head& original,
-                   bool is_compacted) noexcept {
-  if (original.base_offset > copy.last_offset())
-    return is_compacted;
-  if (original.last_offset() != copy.last_offset() || original.producer != copy.producer)
-    return false;
-  if (!is_compacted)
-    return original.checksum == copy.checksum;
-  return original.records < copy.records || original.max_timestamp == copy.max_timestamp;
-}
-
 // A response that had no room for the batch proves nothing, and the next Fetch asks again.
 void compare_tail(fetch_context& with, fetch_partition& part, const source_records& response) {
   if (response.batches.size() < wire::kafka::batch_head_bytes)

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "cluster/mirror/fetch_history.hpp"
 #include "cluster/mirror/return_reading.hpp"
 #include "cluster/mirror/return_task.hpp"
 
@@ -142,10 +143,11 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
       return tl::unexpected{each->error()};
 
   const auto place = fork_of_partition(*row, asked.partition);
-  // After a recopy `parted` is about the former topic. Otherwise a truncation has set it.
-  const auto fork = place.parted >= 0 && row->epoch_base == row->first_epoch_base
-                        ? std::min(place.fork, place.parted)
-                        : place.fork;
+  const auto log = here->second.logs[asked.partition];
+  const auto common = find_common_ends(source, target, *there, {row, {&log, 1}, asked.partition});
+  if (!common)
+    return tl::unexpected{common.error()};
+  const auto fork = common->front();
   const auto first = place.stable < 0 ? fork : std::min(fork, place.stable);
   wire::missing_page page{.next = std::max({asked.from, first, *start}),
                           .end = place.return_base < 0 ? *end : std::min(*end, place.return_base)};
@@ -169,7 +171,6 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
            each.head.base_offset >= page.end;
   });
 
-  const auto log = here->second.logs[asked.partition];
   const auto extent = target.extents({&log, 1}).front();
   if (!extent)
     return failed_with(mirror_cause::local_failure,

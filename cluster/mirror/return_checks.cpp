@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "cluster/mirror/fetch_history.hpp"
 #include "cluster/mirror/return_batches.hpp"
 #include "cluster/mirror/return_losses.hpp"
 #include "cluster/mirror/return_task.hpp"
@@ -78,6 +79,21 @@ call_result<> validate_source_ends(const wire::mirror_topic& row,
                              std::to_string(base));
   }
   return {};
+}
+
+call_result<wire::mirror_topic> with_common_forks(wire::mirror_topic row,
+                                                  const std::vector<log_id>& logs,
+                                                  const return_destination& destination,
+                                                  source_cluster& source, target_cluster& target) {
+  if (fork_of_partition(row, 0).return_base >= 0)
+    return row;
+  const auto common = find_common_ends(source, target, destination.topic, {&row, logs});
+  if (!common)
+    return tl::unexpected{common.error()};
+  for (std::size_t at = 0; at < std::min(logs.size(), row.partitions.size()); ++at)
+    row.partitions[at].fork =
+        std::min({row.partitions[at].fork, (*common)[at], destination.ends[at]});
+  return row;
 }
 
 return_scan::return_scan(const wire::mirror_topic& row, std::vector<log_id> logs, bool renumber)
@@ -174,6 +190,15 @@ call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& ask
       plan.notes.back().subject = "source";
     return plan;
   }
+  const auto lowered = asked.renumber ? with_common_forks(*row, logs, *destination, source, target)
+                                      : call_result<wire::mirror_topic>{*row};
+  if (!lowered) {
+    note(lowered.error(), true);
+    return plan;
+  }
+  if (lowered->partitions != row->partitions)
+    remark("the source has lost records that were copied here, and gets them back");
+  row = &*lowered;
   if (const auto ends = validate_source_ends(*row, *destination); !ends && asked.renumber)
     remark(ends.error().detail + ". A group that has not read the source's own records resumes at "
                                  "them, and repeats the returned ones");

@@ -27,6 +27,14 @@ struct return_destination {
 [[nodiscard]] call_result<> validate_source_ends(const wire::mirror_topic& row,
                                                  const return_destination& destination);
 
+/// Returns the row with each fork moved down to the end of the records that both sides have. A
+/// return with new offsets then also sends the copied records that the source has lost. A return
+/// that has begun keeps its forks.
+[[nodiscard]] call_result<wire::mirror_topic>
+with_common_forks(wire::mirror_topic row, const std::vector<log_id>& logs,
+                  const return_destination& destination, source_cluster& source,
+                  target_cluster& target);
+
 /// Validates the batches of a topic from the forks to the log ends, incrementally.
 class return_scan {
  public:

@@ -28,7 +28,8 @@ wire::mirror_error open_transaction_error(const source_partition& at) {
 }
 
 // The records that only the source had precede the returned ones. A group that has not read them is
-// rewound to them, and so repeats the returned records that it has read here.
+// rewound to them, and so repeats the returned records that it has read here. They begin with the
+// first transaction that the failover has aborted, because the source may have committed it.
 call_result<> keep_unread_tails(std::vector<wire::mirror_offset>& offsets,
                                 const wire::mirror_topic& before, const wire::mirror_topic& after,
                                 source_cluster& source) {
@@ -36,6 +37,8 @@ call_result<> keep_unread_tails(std::vector<wire::mirror_offset>& offsets,
   for (auto& each : offsets) {
     const auto tail_end = before.partitions[each.partition].return_base;
     auto unread = after.partitions[each.partition].parted;
+    if (const auto stable = before.partitions[each.partition].stable; stable >= 0)
+      unread = std::min(unread, stable);
     if (unread >= std::min(tail_end, each.offset))
       continue;
     const auto [known, is_new] = at_source.try_emplace(each.group);
@@ -105,6 +108,13 @@ call_result<std::uint64_t> return_job::begin() {
     auto destination = find_return_destination(source_, row_, logs_.size());
     if (!destination)
       return tl::unexpected{destination.error()};
+    if (row_.order.renumber) {
+      auto lowered = with_common_forks(row_, logs_, *destination, source_, target_);
+      if (!lowered)
+        return tl::unexpected{lowered.error()};
+      row_ = *std::move(lowered);
+      scan_ = {row_, logs_, true};
+    }
     destination_ = *std::move(destination);
   }
   if (const auto ends = validate_source_ends(row_, *destination_); !ends && !row_.order.renumber)

@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "cluster/mirror/fetch_history.hpp"
+#include "cluster/mirror/return_reading.hpp"
 #include "cluster/mirror/takeover_preparation.hpp"
 #include "cluster/mirror/takeover_round.hpp"
 
@@ -18,6 +20,13 @@ constexpr std::uint64_t takeover_next_ns = 10 * ms_in_ns;
 constexpr std::uint64_t takeover_preparation_ns = 250 * ms_in_ns;
 constexpr std::uint64_t takeover_stuck_ns = 3 * s_in_ns;
 constexpr std::uint64_t takeover_watch_ns = 5 * s_in_ns;
+
+/// A comparison of the logs reads batches, so the watch repeats it only after a sign of truncation.
+struct compared_history {
+  /// For each partition the source's leader epoch, and its end if that is below the fork.
+  std::vector<std::pair<std::int32_t, std::int64_t>> signs{};
+  std::vector<std::int64_t> common_ends{};
+};
 
 } // namespace
 
@@ -33,6 +42,7 @@ struct takeover_task::state {
   takeover_preparation preparation{link, source, target, imports};
   std::map<std::string, takeover_memory> memories{};
   std::map<std::string, std::uint64_t> excess{};
+  std::map<std::string, compared_history> histories{};
   std::set<std::string> fenced{}; ///< take_fenced() has not returned these topics yet.
   /// The rows of these topics changed while their fences were being created.
   std::set<std::string> doubtful{};
@@ -53,6 +63,9 @@ struct takeover_task::state {
   [[nodiscard]] bool cut_over(const mirror_tables& tables, std::vector<takeover_topic> topics);
   void note_fences(std::vector<takeover_topic> topics);
   void lift_stray_fences(const mirror_tables& tables);
+  [[nodiscard]] std::uint64_t count_excess(const mirror_tables& tables,
+                                           const wire::mirror_topic& row, const source_topic& there,
+                                           const std::vector<std::int64_t>& ends);
   void watch(const mirror_tables& tables);
   void fence_own(std::vector<takeover_topic> topics);
 };
@@ -132,6 +145,30 @@ void takeover_task::state::lift_stray_fences(const mirror_tables& tables) {
     (void)target.update(changes); // The next watch repeats a change that has failed.
 }
 
+// Counts the offsets at the source that this cluster has not copied. If the logs cannot be compared
+// now, the forks count.
+std::uint64_t takeover_task::state::count_excess(const mirror_tables& tables,
+                                                 const wire::mirror_topic& row,
+                                                 const source_topic& there,
+                                                 const std::vector<std::int64_t>& ends) {
+  compared_history now;
+  for (std::uint32_t at = 0; at < ends.size(); ++at)
+    now.signs.emplace_back(there.partitions[at].epoch,
+                           std::min(ends[at], fork_of_partition(row, at).fork));
+  auto& known = histories[row.name];
+  if (const auto here = tables.topics.find(row.name);
+      here != tables.topics.end() && known.signs != now.signs)
+    if (auto common = find_common_ends(source, target, there, {&row, here->second.logs}))
+      known = {std::move(now.signs), *std::move(common)};
+  std::uint64_t count = 0;
+  for (std::uint32_t at = 0; at < ends.size(); ++at) {
+    const auto common =
+        at < known.common_ends.size() ? known.common_ends[at] : fork_of_partition(row, at).fork;
+    count += static_cast<std::uint64_t>(std::max(ends[at], common) - common);
+  }
+  return count;
+}
+
 void takeover_task::state::watch(const mirror_tables& tables) {
   auto topics = rows_with(
       tables, [](const wire::mirror_topic& row) { return row.state == wire::mirror_state::own; });
@@ -139,8 +176,11 @@ void takeover_task::state::watch(const mirror_tables& tables) {
   names.reserve(topics.size());
   for (const auto& topic : topics)
     names.push_back(topic.row.name);
-  std::erase_if(excess,
-                [&](const auto& each) { return !std::ranges::binary_search(names, each.first); });
+  const auto is_gone = [&](const auto& each) {
+    return !std::ranges::binary_search(names, each.first);
+  };
+  std::erase_if(excess, is_gone);
+  std::erase_if(histories, is_gone);
   if (topics.empty())
     return;
   const auto catalog = source.catalog(names);
@@ -157,18 +197,9 @@ void takeover_task::state::watch(const mirror_tables& tables) {
     }
   }
   const auto ends = source_offsets_of(source, asked, source_position::watermark);
-  for (std::size_t i = 0; i < listed.size(); ++i) {
-    if (!ends[i])
-      continue;
-    const auto& row = listed[i].row;
-    std::uint64_t beyond = 0;
-    for (std::size_t at = 0; at < ends[i]->size(); ++at) {
-      const auto fork =
-          std::max<std::int64_t>(at < row.partitions.size() ? row.partitions[at].fork : 0, 0);
-      beyond += static_cast<std::uint64_t>(std::max((*ends[i])[at], fork) - fork);
-    }
-    excess[row.name] = beyond;
-  }
+  for (std::size_t i = 0; i < listed.size(); ++i)
+    if (ends[i])
+      excess[listed[i].row.name] = count_excess(tables, listed[i].row, *asked[i], *ends[i]);
   std::erase_if(listed, [](const takeover_topic& topic) {
     return !topic.row.order.fence || (!topic.row.order.failover && !topic.row.fenced);
   });

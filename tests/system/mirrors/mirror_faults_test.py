@@ -11,6 +11,7 @@ from tests.kafka.mirror_relay import FETCH, METADATA, Relay, unaltered
 from tests.kafka.mirror_sites import NOT_STORED, Endpoint, Site, require_same
 from tests.system.lib import clusters, harness
 from tests.system.lib.mirror_pair import Pair, numbered
+from tests.system.lib.waiting import wait_for
 
 BYTES_BEFORE_VALUE = 67  # The only record of a batch has its value here, if it has no key.
 # Each fault has a place in a batch, the bytes that are put there, and the causes that may be named.
@@ -174,6 +175,30 @@ class Losses(Pair):
         self.assertEqual(self.site.position(group, self.name)[0], 10)
         address = self.site.cluster[1].client_address
         self.assertEqual(raw.end_of_epoch(address, self.name, epoch)[:2], (0, 10))
+
+    def test_a_source_that_returns_truncated_after_a_failover_gets_its_records_back(self):
+        self.fill()
+        node, saved = self.source.cluster[1], os.path.join(self.source.directory, "earlier")
+        node.stop()
+        self.assertEqual(harness.run("cp", "-a", "--sparse=always", node.data_dir, saved).code, 0)
+        self.source.start().write(self.name, numbered(10, 5))
+        self.follow()
+        self.source.kill()
+        shutil.rmtree(node.data_dir)
+        os.rename(saved, node.data_dir)
+        self.operate("failover")
+        self.site.write(self.name, numbered(15, 2))
+        self.site.commit(group := self.name + "-readers", self.name, 12)
+
+        self.source.start().write(self.name, stray := [b"instead"] * 3)
+        wait_for(lambda: self.site.lnc("mirror", "status", self.name, "--check", code=None).text,
+                 lambda text: "3 offsets" in text)
+        self.assertEqual([each[-1] for each in self.site.missing(self.name, self.name)], stray)
+        self.operate("return", "--renumber")
+        self.site.wait_copied(self.name)
+        self.assertEqual(self.source.values(self.name), [*numbered(0, 10), *stray, *numbered(10, 7)])
+        self.assert_same()
+        self.assertEqual(self.source.position(group, self.name)[0], 10)
 
 
 class Away(Sites):

@@ -126,6 +126,20 @@ class Groups(Waves):
         self.assertEqual([side.position(self.group, self.name)[0] for side in (self.source, self.site)],
                          [10, 10])
 
+    def test_a_return_skips_no_transaction_that_only_the_source_has_committed(self):
+        self.source.commit(self.group, self.name, 10)
+        producer = self.source.producer(self.name + "-job")
+        self.assertEqual(producer.send(self.name, numbered(10, 3)), 0)
+        self.site.follow(self.name, self.source, self.name, "--groups", self.group)
+        self.site.wait_topic(self.name, self.name, lambda topic: topic["partitions"][0].get("end") == 13)
+        self.operate("failover")
+        self.assertEqual(producer.commit(), 0)
+        self.source.wait_stable(self.name)
+        self.site.write(self.name, numbered(13, 2))
+        self.site.commit(self.group, self.name, self.site.end(self.name))
+        self.operate("return", "--renumber")
+        self.assertEqual(self.source.position(self.group, self.name)[0], 10)
+
     def test_a_commit_at_the_source_replaces_only_that_of_its_partition(self):
         self.source.create(other := self.name + "-other")
         self.source.write(other, numbered(0, 10))
@@ -430,6 +444,17 @@ class Records(Waves):
         self.source.lnc("topic", "delete", self.name, "--yes")
         self.fill(3)
         self.assertIn("has a new topic of this name", self.check(1).errors)
+        self.site.lnc("topic", "delete", self.name, "--yes")
+        self.assertIn("its copy was deleted", self.check(1).errors)
+        (recopy,) = self.commands()
+        self.site.lnc(*recopy, "--yes", *PATIENCE)
+        self.check()
+        self.assert_same()
+
+    def test_a_copy_that_is_deleted_after_a_drill_fails_the_check(self):
+        self.fill()
+        self.follow()
+        self.operate("failover")
         self.site.lnc("topic", "delete", self.name, "--yes")
         self.assertIn("its copy was deleted", self.check(1).errors)
         (recopy,) = self.commands()
