@@ -40,10 +40,19 @@ class awaited_end final : public transport {
   wakeup* woken_;
 };
 
+constexpr std::chrono::seconds login_check_interval{10};
+
+// Returns a text that differs if the credentials name another user or password.
+std::string login_text(const credentials& login) {
+  const auto tls = login.tls.value_or(runtime::tls_client_settings{});
+  return login.user + '\0' + login.password + '\0' + tls.cert + '\0' + tls.cert_pem;
+}
+
 } // namespace
 
 struct broker_pool::attempt {
-  outcome<opened_line> opened{}; ///< The thread owns this member until it sets `done`.
+  outcome<opened_line> opened{}; ///< The thread owns this member and `login` until it sets `done`.
+  std::string login{};
   std::atomic<bool> done{false};
   std::jthread thread{};
 };
@@ -52,6 +61,7 @@ struct broker_pool::connection {
   std::deque<std::shared_ptr<exchange>> waiting{};
   std::unique_ptr<attempt> opening{};
   opened_line open{};
+  std::string login{}; ///< The login_text() with which `open` was opened.
   bool used = false;
 
   [[nodiscard]] bool has_requests() const noexcept {
@@ -65,7 +75,8 @@ struct broker_pool::connection {
   }
 };
 
-broker_pool::broker_pool(pool_options options) : options_(std::move(options)) {}
+broker_pool::broker_pool(pool_options options)
+    : options_(std::move(options)), logins_checked_until_(deadline::after(login_check_interval)) {}
 
 broker_pool::~broker_pool() {
   closing_ = true;
@@ -86,6 +97,7 @@ void broker_pool::submit(purpose use, std::int32_t broker, std::shared_ptr<excha
 void broker_pool::wait_until(const std::function<bool()>& ready, deadline until) {
   for (;;) {
     wakeup_.clear();
+    renew_changed_logins();
     for (const auto& entry : connections_)
       advance(*entry.second);
     if (ready() || until.passed())
@@ -113,6 +125,17 @@ void broker_pool::close_idle(const std::function<bool(std::int32_t)>& is_gone) {
 
 bool broker_pool::offers(wire::kafka::api_range range) const {
   return common_version(versions_, range).has_value();
+}
+
+// Credentials that cannot be read now leave the open connections alone.
+void broker_pool::renew_changed_logins() {
+  if (connections_.empty() || !logins_checked_until_.passed())
+    return;
+  logins_checked_until_ = deadline::after(login_check_interval);
+  const auto login = options_.login().map(login_text);
+  for (const auto& entry : connections_)
+    if (login && entry.second->login != *login)
+      entry.second->open.renew_at = deadline::at_ns(0);
 }
 
 void broker_pool::advance(connection& one) {
@@ -146,10 +169,12 @@ void broker_pool::start_attempt(connection& one) {
   try {
     one.opening->thread =
         std::jthread{[this, until, mine = one.opening.get(), where = one.waiting.front()->where] {
-          if (const auto login = options_.login())
+          if (const auto login = options_.login()) {
+            mine->login = login_text(*login);
             mine->opened = open_line(where, *login, options_.dial, until, options_.timeout);
-          else
+          } else {
             mine->opened = tl::unexpected{login.error()};
+          }
           mine->done = true;
           wakeup_.wake();
         }};
@@ -161,6 +186,7 @@ void broker_pool::start_attempt(connection& one) {
 
 outcome<> broker_pool::take_attempt(connection& one) {
   auto opened = std::move(one.opening->opened);
+  one.login = std::move(one.opening->login);
   one.opening.reset();
   if (!opened)
     return tl::unexpected{opened.error()};

@@ -25,7 +25,8 @@ enum class purpose : std::uint8_t { control, fetch, produce };
 
 struct pool_options {
   dialer dial{};
-  /// The pool asks for the credentials at each connection, on that connection's thread.
+  /// The pool asks for the credentials at each connection, on that connection's thread, and every
+  /// 10 s in wait_until(). It renews the connections whose login has changed.
   std::function<outcome<credentials>()> login{};
   std::chrono::milliseconds timeout{10'000};
   std::string cluster{}; ///< If the id is empty, the first broker that names one decides.
@@ -57,12 +58,14 @@ class broker_pool {
  private:
   struct attempt;
   struct connection;
+  void renew_changed_logins();
   void advance(connection& one);
   void start_attempt(connection& one);
   [[nodiscard]] outcome<> take_attempt(connection& one);
 
   pool_options options_;
   api_versions versions_;
+  deadline logins_checked_until_;
   wakeup wakeup_;
   std::atomic<bool> closing_{false};
   std::map<std::pair<purpose, std::int32_t>, std::unique_ptr<connection>> connections_;

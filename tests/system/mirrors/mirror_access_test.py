@@ -57,6 +57,17 @@ class Logins(harness.Test):
                 self.site.wait_copied(name)
                 self.assertEqual(self.site.values(name), [b"hello"])
 
+    def test_open_connections_follow_a_rewritten_credentials_file(self):
+        self.produce(name := "rewritten")
+        login = {"ca": self.ca, "mechanism": "PLAIN", "user": ROOT}
+        self.site.lnc(*self.creation(name, password=self.token, **login))
+        self.site.wait_copied(name)
+        self.site.save_credentials(name, password="wrong", **login)
+        self.site.wait_link(name, lambda link: "login_refused" in str(link))
+        self.site.save_credentials(name, password=self.token, **login)
+        self.produce(name)
+        wait_for(lambda: self.site.values(name), equals=[b"hello"] * 2)
+
     def test_a_dry_run_names_a_wrong_login_and_missing_rights(self):
         self.produce("wrong")
         right = {"mechanism": "SCRAM-SHA-256", "user": ROOT, "password": self.token, "ca": self.ca}
