@@ -234,7 +234,12 @@ struct add_node_request {
 /// RemoveNode (54), and the answer to it and to AddNode.
 struct named_node {
   node_id node{};
-  static void layout(auto& self, auto& io) { io("node", self.node, {.required = true}); }
+  /// In the answer to AddNode: replication.peers has this other address, which the nodes dial.
+  std::string configured_peer{};
+  static void layout(auto& self, auto& io) {
+    io("node", self.node, {.required = true});
+    io("configured_peer", self.configured_peer, {.sparse = true});
+  }
   friend bool operator==(const named_node&, const named_node&) = default;
 };
 

@@ -49,8 +49,9 @@ struct member_options {
   bool alone = false;
   std::uint64_t election_ns = s_in_ns;
   std::string cluster_name;
-  cluster::node_row self;        ///< as others are to know it
-  std::vector<node_id> expected; ///< the nodes that form the cluster, this one among them
+  cluster::node_row self;                 ///< as others are to know it
+  std::vector<node_id> expected;          ///< the nodes that form the cluster, this one among them
+  std::map<node_id, std::string> peers{}; ///< The addresses in replication.peers.
   /// Of an earlier start, or of a node that begins a cluster with its own data. None: there is no
   /// cluster yet.
   std::optional<cluster::cluster_notes> notes;

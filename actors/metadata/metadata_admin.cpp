@@ -214,9 +214,13 @@ void metadata_actor::admin_part::drain(const reply_address& to,
 void metadata_actor::admin_part::add(const reply_address& to, const wire::add_node_request& asked) {
   const auto& places = actor_.contents_.places;
   const auto* known = places.find(asked.node);
+  wire::named_node added{asked.node};
+  if (const auto listed = options_.peers.find(asked.node);
+      listed != options_.peers.end() && listed->second != asked.peer)
+    added.configured_peer = listed->second;
   if (known != nullptr && known->peer == asked.peer &&
       known->state == cluster::node_state::active) // asked for again
-    return actor_.reply_json(to, wire::encode(wire::named_node{asked.node}));
+    return actor_.reply_json(to, wire::encode(added));
   if (known != nullptr)
     return actor_.refuse(to, errc::invalid_request, "the cluster already has a node with this id");
   if (places.removed_nodes().contains(asked.node) &&
@@ -231,7 +235,7 @@ void metadata_actor::admin_part::add(const reply_address& to, const wire::add_no
   row.peer = asked.peer;
   row.client = asked.peer; // until it says itself
   change(to, places.plan_join(row), "invalid address: write host:port",
-         [asked] { return wire::encode(wire::named_node{asked.node}); });
+         [added] { return wire::encode(added); });
 }
 
 void metadata_actor::admin_part::remove(const reply_address& to, const wire::named_node& asked) {

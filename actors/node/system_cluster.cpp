@@ -245,6 +245,8 @@ member_options cluster_parts::member() {
   options.cluster_name = name_of(values_);
   options.self = self_;
   options.expected = member_ids(plan_, self_.id);
+  for (const auto& each : plan_.peers)
+    options.peers.emplace(node_id{each.id}, each.address);
   options.notes = notes_;
   if (options.notes && options.notes->nodes.empty())
     options.notes->nodes.push_back(self_);

@@ -151,7 +151,9 @@ peer_judgement peer_book::judge(const peer_greeting& greeting) {
                          address_of(hello.node),
                          hello.client_address,
                          hello.rack};
-  if (row == table_.end() || row->second != seen)
+  // A node that seeks its cluster may have a row from the greeting that it has refused before.
+  if (row == table_.end() || row->second != seen ||
+      (is_nil(own_.cluster) && !is_nil(hello.cluster)))
     out.seen = std::move(seen);
   if (!out.refusal)
     started_[hello.node] = {hello.identity, hello.incarnation};

@@ -21,6 +21,9 @@ std::optional<topology_entry> node_to_keep(const topology& places, std::span<con
   for (auto row : seen) {
     const auto* known = places.find(row.id);
     row.state = known == nullptr ? node_state::active : known->state;
+    // A node with a new disk had only the client address of a peer that it did not know yet.
+    if (known != nullptr && row.peer == row.client)
+      row.peer = known->peer;
     if (known != nullptr && *known == row)
       continue;
     if (auto planned = places.plan_join(row))

@@ -185,8 +185,13 @@ exit_code add(context& shared, const cluster_options& options) {
   const wire::add_node_request wanted{node_id{options.node}, options.address};
   if (!wire::decode_add_node(as_bytes(wire::encode(wanted))))
     return shared.wrong_usage("'" + options.address + "' is not an address, such as lance-4:1993");
-  return tell_done(shared, admin{shared.brief()}.add_node(wanted),
-                   "added node " + std::to_string(options.node));
+  const auto added = admin{shared.brief()}.add_node(wanted);
+  if (added && !added->configured_peer.empty())
+    shared.complain(printable_in_line(
+        "warning: the nodes dial " + added->configured_peer +
+        " instead, because replication.peers has that address for this node. If it is outdated, "
+        "correct it on each node, and restart them one by one"));
+  return tell_done(shared, added, "added node " + std::to_string(options.node));
 }
 
 exit_code remove(context& shared, const cluster_options& options) {

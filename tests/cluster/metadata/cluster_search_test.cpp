@@ -97,9 +97,10 @@ TEST_CASE("a node that is configured alone waits for a cluster that may have los
     CHECK(search.found()->cluster == some_cluster);
   }
   SECTION("a follower accepts it before the leader does") {
-    CHECK(search.missed_by(node(3)));
     CHECK(search.missed_by(node(2)));
     search.met(node(2), some_cluster);
+    CHECK_FALSE(search.found());
+    CHECK(search.missed_by(node(3)));
     pass_seconds(search, 3);
     REQUIRE(search.found());
     CHECK(search.nodes({node(1), node(2)}) == std::vector{node(1), node(2), node(3)});

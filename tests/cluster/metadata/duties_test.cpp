@@ -43,6 +43,8 @@ TEST_CASE("nodes that were seen are kept, and again when they have moved") {
   CHECK(perform_all(table, seen) == 1);
   CHECK(table.find(node_id{2})->client == "elsewhere:1");
   CHECK(table.find(node_id{2})->state == node_state::draining);
+  seen[1].peer = seen[1].client; // as a node with a new disk has heard of it
+  CHECK(perform_all(table, seen) == 0);
   seen[1].uuid[3] = std::byte{1}; // wiped: not this way
   CHECK(perform_all(table, seen) == 0);
 }

@@ -323,6 +323,23 @@ class Grown(Losses):
         self.assert_whole(cluster[1], "orders")
         self.assertEqual(cluster.status(cluster[1])["node_count"], 3)
 
+    def test_the_last_of_three_loses_its_disk_and_names_no_other_node(self):
+        cluster = self.start(3).start()
+        self.fill(cluster[1], "orders")
+        cluster.wait_healthy()
+        cluster.kill([3])
+        last = cluster[3]
+        cluster.nodes[3] = clusters.Node(3, [f"3@{last.peer_address}"], last.client_address[1], clusters.SMALL_NODES)
+        cluster.start([3], 60).wait_healthy()
+        self.assert_whole(cluster[3], "orders")
+
+    def test_an_added_address_that_peers_overrides_gets_a_warning(self):
+        cluster = self.start(3).start()
+        cluster.remove(3)
+        added = wait_for(lambda: self.ask(cluster[1], "cluster", "add", "3", f"127.0.0.1:{clusters.free_ports(1)[0]}",
+                                          code=None), lambda told: told.code == 0)
+        self.assertIn(f"dial {cluster[3].peer_address} instead", added.errors)
+
 
 class Five(Losses):
     def test_one_command_recovers_all_partitions_from_two_lost_nodes(self):
