@@ -41,7 +41,7 @@ std::optional<found_cluster> cluster_search::found() const {
     return ticks_ > seconds_to_be_missed ? std::optional{found_cluster{own_, {self_}}}
                                          : std::nullopt;
   // Afterwards this node accepts only the callers that it knows, and the controller must be one.
-  if (!missed_by_.empty() && ticks_since_found_ < seconds_to_be_missed)
+  if (!missed_by_.empty() && ticks_ <= seconds_to_be_missed)
     return std::nullopt;
   const auto cluster = formation_.outcome();
   // A node that got its cluster after it greeted this one has probably formed it with this one. A

@@ -20,6 +20,8 @@ constexpr std::uint64_t takeover_next_ns = 10 * ms_in_ns;
 constexpr std::uint64_t takeover_preparation_ns = 250 * ms_in_ns;
 constexpr std::uint64_t takeover_stuck_ns = 3 * s_in_ns;
 constexpr std::uint64_t takeover_watch_ns = 5 * s_in_ns;
+/// After this time a watch leaves the comparison of further topics to the next watch.
+constexpr std::uint64_t takeover_compare_ns = 1 * s_in_ns;
 
 /// A comparison of the logs reads batches, so the watch repeats it only after a sign of truncation.
 struct compared_history {
@@ -65,7 +67,7 @@ struct takeover_task::state {
   void lift_stray_fences(const mirror_tables& tables);
   [[nodiscard]] std::uint64_t count_excess(const mirror_tables& tables,
                                            const wire::mirror_topic& row, const source_topic& there,
-                                           const std::vector<std::int64_t>& ends);
+                                           const std::vector<std::int64_t>& ends, bool compares);
   void watch(const mirror_tables& tables);
   void fence_own(std::vector<takeover_topic> topics);
 };
@@ -145,19 +147,20 @@ void takeover_task::state::lift_stray_fences(const mirror_tables& tables) {
     (void)target.update(changes); // The next watch repeats a change that has failed.
 }
 
-// Counts the offsets at the source that this cluster has not copied. If the logs cannot be compared
-// now, the forks count.
+// Counts the offsets at the source that this cluster has not copied. Until the logs have been
+// compared, the forks count.
 std::uint64_t takeover_task::state::count_excess(const mirror_tables& tables,
                                                  const wire::mirror_topic& row,
                                                  const source_topic& there,
-                                                 const std::vector<std::int64_t>& ends) {
+                                                 const std::vector<std::int64_t>& ends,
+                                                 bool compares) {
   compared_history now;
   for (std::uint32_t at = 0; at < ends.size(); ++at)
     now.signs.emplace_back(there.partitions[at].epoch,
                            std::min(ends[at], fork_of_partition(row, at).fork));
   auto& known = histories[row.name];
   if (const auto here = tables.topics.find(row.name);
-      here != tables.topics.end() && known.signs != now.signs)
+      compares && here != tables.topics.end() && known.signs != now.signs)
     if (auto common = find_common_ends(source, target, there, {&row, here->second.logs}))
       known = {std::move(now.signs), *std::move(common)};
   std::uint64_t count = 0;
@@ -197,13 +200,16 @@ void takeover_task::state::watch(const mirror_tables& tables) {
     }
   }
   const auto ends = source_offsets_of(source, asked, source_position::watermark);
+  std::vector<takeover_topic> to_fence;
+  for (const auto& topic : listed)
+    if (topic.row.order.fence && (topic.row.order.failover || topic.row.fenced))
+      to_fence.push_back({.row = topic.row});
+  fence_own(std::move(to_fence));
+  const auto until_ns = target.steady_ns() + takeover_compare_ns;
   for (std::size_t i = 0; i < listed.size(); ++i)
-    if (ends[i])
-      excess[listed[i].row.name] = count_excess(tables, listed[i].row, *asked[i], *ends[i]);
-  std::erase_if(listed, [](const takeover_topic& topic) {
-    return !topic.row.order.fence || (!topic.row.order.failover && !topic.row.fenced);
-  });
-  fence_own(std::move(listed));
+    if (const auto& row = listed[i].row; ends[i]) // A cut-over has compared the logs itself.
+      excess[row.name] = count_excess(tables, row, *asked[i], *ends[i],
+                                      row.order.failover && target.steady_ns() < until_ns);
 }
 
 // Fences a source that has recovered after a failover, or whose fence is missing. A deposed leader
