@@ -453,7 +453,10 @@ void group_actor::handle_without_logs(const control_request& request) {
   if (!may_be_first(request.code) && !needs_transactions(request.code))
     return refuse(request.from, errc::unknown_member, "there are no consumer groups");
   send(routes_.metadata, groups_wanted{});
-  refuse_or_hold(request, "the internal logs of consumer groups are being created; try again");
+  // A single node leads the logs in a moment, and librdkafka pauses for 3 s after a refused join.
+  const bool is_alone = options_.settings.election_ns == 0;
+  refuse_or_hold(request, "the internal logs of consumer groups are being created; try again",
+                 is_alone && request.code == command::classic_group);
 }
 
 group_actor::open_group_log* group_actor::log_for(const control_request& request) {
@@ -513,8 +516,9 @@ void group_actor::refuse_unconfirmed(const control_request& request) {
 // librdkafka never repeats an OffsetFetch that the coordinator it knows has answered with
 // NOT_COORDINATOR, so a consumer with assign() would not start. Such a request waits instead, and
 // so does a transactional producer, which would otherwise pause before it retries.
-void group_actor::refuse_or_hold(const control_request& request, const std::string& sentence) {
-  if ((request.code != command::get_group_positions &&
+void group_actor::refuse_or_hold(const control_request& request, const std::string& sentence,
+                                 bool holds) {
+  if ((!holds && request.code != command::get_group_positions &&
        request.code != command::transaction_request) ||
       early_.size() >= early_requests_max || request.payload.size() > wire::json_request_bytes_max)
     return refuse(request.from, errc::forward_failed, sentence);

@@ -114,7 +114,8 @@ class group_actor final : public caf::event_based_actor,
   void handle_without_logs(const control_request& request);
   void serve(open_group_log& one, const control_request& request);
   [[nodiscard]] open_group_log* log_for(const control_request& request);
-  void refuse_or_hold(const control_request& request, const std::string& sentence);
+  void refuse_or_hold(const control_request& request, const std::string& sentence,
+                      bool holds = false);
   void look_at_early();
   void list(const control_request& request);
   void take_mirrored(const control_request& request);

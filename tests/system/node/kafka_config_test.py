@@ -6,11 +6,12 @@ import json
 import signal
 import socket
 import ssl
+import struct
 import subprocess
 import time
 from pathlib import Path
 
-from tests.kafka import raw_line, tools
+from tests.kafka import raw, raw_line, tools
 from tests.kafka.mirror_sites import Endpoint
 from tests.system.lib import certificates, clusters, harness
 from tests.system.lib.waiting import wait_for
@@ -395,6 +396,13 @@ class KafkaConfiguration(harness.Test):
         began = time.monotonic()
         clients.join("g", "orders")
         self.assertGreater(time.monotonic() - began, 4.4)  # The default is 3 s.
+
+    def test_a_single_node_accepts_its_first_join(self):
+        member_id_required = 79
+        host, port = client(self.node(LISTENERS="PLAINTEXT://127.0.0.1:0").start())["bootstrap.servers"].split(":")
+        join = (raw.text("first") + struct.pack(">ii", 45_000, 45_000) + raw.text("") + raw.text("consumer") +
+                raw.listed([raw.text("range") + struct.pack(">ih", 10, 0) + struct.pack(">ii", 0, 0)]))
+        self.assertEqual(raw.ask((host, int(port)), 11, 4, join).take("ih")[1], member_id_required)
 
     def test_a_directory_of_kafka_stays_untouched(self):
         node = self.node(LISTENERS="PLAINTEXT://127.0.0.1:0")
