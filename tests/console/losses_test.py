@@ -6,6 +6,7 @@ gaps, the events and the first page of the console.
 import contextlib
 import json
 import struct
+import time
 
 from tests.console import nights
 from tests.console.stage import Stage, kafka, order
@@ -172,6 +173,7 @@ class SeveralResets(Losses):
     def test_each_of_a_few_skips_by_kafkas_tool_is_an_event(self):
         self.write(30)
         self.read(1)
+        time.sleep(1)  # A reset in the moment of the last rebalance may count as one from before it.
         for offset in range(2, 14):
             self.reset_with_kafkas_tool({0: offset})  # The request is also that of a consumer.
         self.assertEqual(len(self.group()["events"]), 8)
