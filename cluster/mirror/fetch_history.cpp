@@ -4,8 +4,6 @@
 #include <numeric>
 #include <utility>
 
-#include "cluster/mirror/return_reading.hpp"
-#include "wire/compaction_settings.hpp"
 #include "wire/kafka/record_batch.hpp"
 
 namespace lance::cluster::mirror {
@@ -85,52 +83,6 @@ call_result<std::int64_t> epoch_end_in_copy(target_cluster& target, tail_search 
       high = middle - 1;
   }
   return low;
-}
-
-// Returns true only if both sides have a whole batch at this offset, and the batches differ.
-call_result<bool> differs_at(source_cluster& source, target_cluster& target,
-                             const source_topic& there, std::uint32_t partition,
-                             const target_place& place) {
-  const auto copies = std::move(target.read_heads({&place, 1}).front());
-  if (!copies)
-    return tl::unexpected{copies.error()};
-  const auto originals = read_source_batches(source, there, partition, place.offset,
-                                             {0, return_read_bytes, return_read_bytes});
-  if (!originals)
-    return tl::unexpected{originals.error()};
-  if (copies->empty() || originals->empty())
-    return false;
-  const auto is_whole = [&](const wire::kafka::batch_head& head) {
-    return head.base_offset <= place.offset && !head.has_gaps() &&
-           !(head.control && head.producer < 0);
-  };
-  const auto copy = head_of_target_batch(copies->front());
-  const auto& original = originals->front().head;
-  return is_whole(copy) && is_whole(original) && !is_same_batch(copy, original, true);
-}
-
-// A source that was restored from a snapshot of its disk uses its leader epochs a second time, so
-// only the batches show where it parts from the copy. Returns that offset, or the extent's end.
-call_result<std::int64_t> end_of_same_batches(source_cluster& source, target_cluster& target,
-                                              const source_topic& there, const tail_search& log) {
-  const source_partition at{there.name, log.partition};
-  const auto start = source.offsets({&at, 1}, source_position::start, 0).front();
-  const auto watermark = source.offsets({&at, 1}, source_position::watermark, 0).front();
-  if (!start || !watermark)
-    return tl::unexpected{start ? watermark.error() : start.error()};
-  auto low = std::max({*start, log.extent.start, returned_end(*log.row, log.partition)});
-  const auto top = std::min(log.extent.end, *watermark);
-  auto high = top;
-  for (auto probe = high - 1; low < high; probe = low + (high - low) / 2) {
-    const auto differs = differs_at(source, target, there, log.partition, {log.log, probe});
-    if (!differs)
-      return tl::unexpected{differs.error()};
-    if (*differs)
-      high = probe;
-    else
-      low = probe + 1;
-  }
-  return high < top ? high : log.extent.end;
 }
 
 } // namespace
@@ -240,46 +192,6 @@ std::vector<call_results<std::int64_t>> find_partings(source_cluster& source,
       parting = response->end;
   }
   return partings;
-}
-
-call_result<std::vector<std::int64_t>> find_common_ends(source_cluster& source,
-                                                        target_cluster& target,
-                                                        const source_topic& there,
-                                                        const copied_topic& topic) {
-  const auto& row = *topic.row;
-  const auto tables = target.tables();
-  const auto here = tables->topics.find(row.name);
-  // A cut-over has compared the logs, and compaction merges batches.
-  const bool compares_batches = row.order.failover && here != tables->topics.end() &&
-                                !wire::is_compacted(here->second.settings);
-  const auto partings = std::move(find_partings(source, target, std::span{&topic, 1}).front());
-  std::vector<std::int64_t> ends;
-  for (std::uint32_t at = 0; at < partings.size(); ++at) {
-    if (!partings[at])
-      return tl::unexpected{partings[at].error()};
-    const auto place = fork_of_partition(row, topic.first + at);
-    auto end = place.fork;
-    // After a recopy `parted` is about the former topic. Otherwise a truncation has set it.
-    if (place.parted >= 0 && row.epoch_base == row.first_epoch_base)
-      end = std::min(end, place.parted);
-    if (*partings[at] >= 0)
-      end = std::min(end, *partings[at]);
-    if (compares_batches && end > 0) {
-      const auto extent = target.extents(topic.logs.subspan(at, 1)).front();
-      if (!extent)
-        return failed_with(wire::mirror_cause::local_failure,
-                           partition_text({row.name, topic.first + at}) +
-                               " cannot be read here now");
-      const auto same =
-          end_of_same_batches(source, target, there,
-                              {&row, topic.first + at, topic.logs[at], {extent->start, end, end}});
-      if (!same)
-        return tl::unexpected{same.error()};
-      end = *same;
-    }
-    ends.push_back(end);
-  }
-  return ends;
 }
 
 std::int64_t returned_end(const wire::mirror_topic& row, std::uint32_t partition) noexcept {

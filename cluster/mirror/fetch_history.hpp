@@ -59,13 +59,6 @@ struct copied_topic {
 [[nodiscard]] std::vector<call_results<std::int64_t>>
 find_partings(source_cluster& source, target_cluster& target, std::span<const copied_topic> topics);
 
-/// Returns for each log of a forked topic the offset below which both sides have the same records.
-/// That is the fork, unless the source has lost copied records, before the fork was made or since.
-[[nodiscard]] call_result<std::vector<std::int64_t>> find_common_ends(source_cluster& source,
-                                                                      target_cluster& target,
-                                                                      const source_topic& there,
-                                                                      const copied_topic& topic);
-
 /// Returns mirror_fork::returned of a partition, or -1.
 [[nodiscard]] std::int64_t returned_end(const wire::mirror_topic& row,
                                         std::uint32_t partition) noexcept;

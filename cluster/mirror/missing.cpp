@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "cluster/mirror/fetch_history.hpp"
+#include "cluster/mirror/common_ends.hpp"
 #include "cluster/mirror/return_reading.hpp"
 #include "cluster/mirror/return_task.hpp"
 
@@ -144,10 +144,13 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
 
   const auto place = fork_of_partition(*row, asked.partition);
   const auto log = here->second.logs[asked.partition];
-  const auto common = find_common_ends(source, target, *there, {row, {&log, 1}, asked.partition});
-  if (!common)
-    return tl::unexpected{common.error()};
-  const auto fork = common->front();
+  auto fork = place.fork;
+  if (asked.from < fork) {
+    const auto common = find_common_ends(source, target, *there, {row, {&log, 1}, asked.partition});
+    if (!common)
+      return tl::unexpected{common.error()};
+    fork = common->front();
+  }
   const auto first = place.stable < 0 ? fork : std::min(fork, place.stable);
   wire::missing_page page{.next = std::max({asked.from, first, *start}),
                           .end = place.return_base < 0 ? *end : std::min(*end, place.return_base)};

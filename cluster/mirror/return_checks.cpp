@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "cluster/mirror/fetch_history.hpp"
+#include "cluster/mirror/common_ends.hpp"
 #include "cluster/mirror/return_batches.hpp"
 #include "cluster/mirror/return_losses.hpp"
 #include "cluster/mirror/return_task.hpp"
@@ -81,18 +81,29 @@ call_result<> validate_source_ends(const wire::mirror_topic& row,
   return {};
 }
 
+tl::unexpected<wire::mirror_error> other_records_from(const source_partition& at,
+                                                      std::int64_t offset) {
+  return failed_with(wire::mirror_cause::needs_renumber,
+                     partition_text(at) + " has other records at the source from offset " +
+                         std::to_string(offset) + " on, below its fork");
+}
+
 call_result<wire::mirror_topic> with_common_forks(wire::mirror_topic row,
-                                                  const std::vector<log_id>& logs,
+                                                  const std::vector<log_id>& logs, bool renumber,
                                                   const return_destination& destination,
                                                   source_cluster& source, target_cluster& target) {
-  if (fork_of_partition(row, 0).return_base >= 0)
+  if (fork_of_partition(row, 0).return_base >= 0 ||
+      (!renumber && !validate_source_ends(row, destination)))
     return row;
   const auto common = find_common_ends(source, target, destination.topic, {&row, logs});
   if (!common)
     return tl::unexpected{common.error()};
-  for (std::size_t at = 0; at < std::min(logs.size(), row.partitions.size()); ++at)
-    row.partitions[at].fork =
-        std::min({row.partitions[at].fork, (*common)[at], destination.ends[at]});
+  for (std::uint32_t at = 0; at < std::min(logs.size(), row.partitions.size()); ++at) {
+    auto& fork = row.partitions[at].fork;
+    if (!renumber && (*common)[at] < fork)
+      return other_records_from({row.name, at}, (*common)[at]);
+    fork = std::min({fork, (*common)[at], destination.ends[at]});
+  }
   return row;
 }
 
@@ -190,8 +201,7 @@ call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& ask
       plan.notes.back().subject = "source";
     return plan;
   }
-  const auto lowered = asked.renumber ? with_common_forks(*row, logs, *destination, source, target)
-                                      : call_result<wire::mirror_topic>{*row};
+  const auto lowered = with_common_forks(*row, logs, asked.renumber, *destination, source, target);
   if (!lowered) {
     note(lowered.error(), true);
     return plan;

@@ -27,11 +27,15 @@ struct return_destination {
 [[nodiscard]] call_result<> validate_source_ends(const wire::mirror_topic& row,
                                                  const return_destination& destination);
 
+/// Returns the error of a return without new offsets to a source that has replaced copied records.
+[[nodiscard]] tl::unexpected<wire::mirror_error> other_records_from(const source_partition& at,
+                                                                    std::int64_t offset);
+
 /// Returns the row with each fork moved down to the end of the records that both sides have. A
 /// return with new offsets then also sends the copied records that the source has lost. A return
-/// that has begun keeps its forks.
+/// that has begun keeps its forks. Errors: needs_renumber, if a fork would move without `renumber`.
 [[nodiscard]] call_result<wire::mirror_topic>
-with_common_forks(wire::mirror_topic row, const std::vector<log_id>& logs,
+with_common_forks(wire::mirror_topic row, const std::vector<log_id>& logs, bool renumber,
                   const return_destination& destination, source_cluster& source,
                   target_cluster& target);
 

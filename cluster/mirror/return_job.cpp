@@ -108,13 +108,12 @@ call_result<std::uint64_t> return_job::begin() {
     auto destination = find_return_destination(source_, row_, logs_.size());
     if (!destination)
       return tl::unexpected{destination.error()};
-    if (row_.order.renumber) {
-      auto lowered = with_common_forks(row_, logs_, *destination, source_, target_);
-      if (!lowered)
-        return tl::unexpected{lowered.error()};
-      row_ = *std::move(lowered);
-      scan_ = {row_, logs_, true};
-    }
+    auto lowered =
+        with_common_forks(row_, logs_, row_.order.renumber, *destination, source_, target_);
+    if (!lowered)
+      return tl::unexpected{lowered.error()};
+    row_ = *std::move(lowered);
+    scan_ = {row_, logs_, row_.order.renumber};
     destination_ = *std::move(destination);
   }
   if (const auto ends = validate_source_ends(row_, *destination_); !ends && !row_.order.renumber)
@@ -261,10 +260,7 @@ call_result<> return_job::finish() {
       return tl::unexpected{partings[at].error()};
     const auto parted = *partings[at];
     if (parted >= 0 && !row_.order.renumber)
-      return failed_with(wire::mirror_cause::needs_renumber,
-                         partition_text({row_.name, at}) +
-                             " has other records at the source from offset " +
-                             std::to_string(parted) + " on, below its fork");
+      return other_records_from({row_.name, at}, parted);
     const auto end = sender_->source_end(at);
     if (destination->ends[at] != end)
       return failed_with(destination->ends[at] < end ? wire::mirror_cause::truncated

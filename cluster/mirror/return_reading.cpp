@@ -74,6 +74,34 @@ call_result<std::vector<fetched_batch>> split_batches(const source_records& resp
   return batches;
 }
 
+// Sends one Fetch to each broker, and removes the partitions for which it has returned a batch.
+call_result<> visit_one_round(source_cluster& source, const source_topic& topic,
+                              std::map<std::uint32_t, std::int64_t>& offsets, std::uint32_t bytes,
+                              const batch_visitor& visit) {
+  std::map<std::int32_t, std::vector<source_offset>> by_broker;
+  for (const auto& [partition, offset] : offsets)
+    if (partition < topic.partitions.size() && topic.partitions[partition].broker >= 0)
+      by_broker[topic.partitions[partition].broker].push_back({{topic.name, partition}, offset});
+  for (const auto& [broker, from] : by_broker)
+    source.start_fetch(broker, from, {.wait_ms = 0, .partition_bytes = bytes});
+  call_result<> done; // Each Fetch is awaited after an error too, so that none stays in flight.
+  for (std::size_t open = by_broker.size(), waits = 0; open > 0; ++waits) {
+    if (waits == return_fetch_waits_max)
+      return failed_with(wire::mirror_cause::unreachable,
+                         "the source does not answer a Fetch for " + topic.name);
+    for (const auto& response : source.finish_fetches(1 * s_in_ns)) {
+      open -= std::min<std::size_t>(open, 1);
+      if (done && response.error.is_set())
+        done = tl::unexpected{response.error};
+      for (const auto& each : response.partitions)
+        if (const auto batches = split_batches(each);
+            done && batches && !batches->empty() && offsets.erase(each.asked.at.partition) > 0)
+          done = visit(each.asked.at.partition, *batches);
+    }
+  }
+  return done;
+}
+
 } // namespace
 
 std::string partition_text(const source_partition& at) {
@@ -120,6 +148,29 @@ read_source_batches(source_cluster& source, const source_topic& topic, std::uint
   }
   return failed_with(wire::mirror_cause::unreachable,
                      "the source does not answer a Fetch for " + partition_text(asked.at));
+}
+
+// A broker sends only one batch of a response above the limit, so the limit grows with each round.
+// The partitions that no round serves are read alone, which gives their errors.
+call_result<> visit_source_batches(source_cluster& source, const source_topic& topic,
+                                   std::map<std::uint32_t, std::int64_t> offsets,
+                                   const batch_visitor& visit) {
+  for (std::uint32_t bytes = 16 * KiB; offsets.size() > 1;
+       bytes = std::min(4 * bytes, 4 * return_read_bytes)) {
+    const auto before = offsets.size();
+    if (auto done = visit_one_round(source, topic, offsets, bytes, visit); !done)
+      return done;
+    if (offsets.size() == before)
+      break;
+  }
+  for (const auto& [partition, offset] : offsets) {
+    const auto batches = read_source_batches(source, topic, partition, offset, {0, 1, 1});
+    if (!batches)
+      return tl::unexpected{batches.error()};
+    if (auto done = visit(partition, *batches); !done)
+      return done;
+  }
+  return {};
 }
 
 wire::kafka::batch_head head_of_target_batch(const target_batch& batch) noexcept {

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -38,6 +40,14 @@ struct fetched_batch {
 [[nodiscard]] call_result<std::vector<fetched_batch>>
 read_source_batches(source_cluster& source, const source_topic& topic, std::uint32_t partition,
                     std::int64_t from, const source_fetch_limits& limits);
+
+using batch_visitor =
+    std::function<call_result<>(std::uint32_t partition, const std::vector<fetched_batch>&)>;
+/// Reads at least one batch from each partition's offset, in few requests to each broker, and calls
+/// `visit` once for each partition. The first error ends the work.
+[[nodiscard]] call_result<> visit_source_batches(source_cluster& source, const source_topic& topic,
+                                                 std::map<std::uint32_t, std::int64_t> offsets,
+                                                 const batch_visitor& visit);
 
 /// Returns the header of a batch that the target has read. A batch without bytes counts as blank.
 [[nodiscard]] wire::kafka::batch_head head_of_target_batch(const target_batch& batch) noexcept;

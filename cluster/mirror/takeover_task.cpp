@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "cluster/mirror/fetch_history.hpp"
+#include "cluster/mirror/common_ends.hpp"
 #include "cluster/mirror/return_reading.hpp"
 #include "cluster/mirror/takeover_preparation.hpp"
 #include "cluster/mirror/takeover_round.hpp"

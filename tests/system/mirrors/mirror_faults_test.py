@@ -9,7 +9,7 @@ import struct
 from tests.kafka import raw
 from tests.kafka.mirror_relay import FETCH, METADATA, Relay, unaltered
 from tests.kafka.mirror_sites import NOT_STORED, Endpoint, Site, require_same
-from tests.system.lib import clusters, harness
+from tests.system.lib import clusters, harness, keyed_topic
 from tests.system.lib.mirror_pair import Pair, numbered
 from tests.system.lib.waiting import wait_for
 
@@ -176,17 +176,40 @@ class Losses(Pair):
         address = self.site.cluster[1].client_address
         self.assertEqual(raw.end_of_epoch(address, self.name, epoch)[:2], (0, 10))
 
-    def test_a_source_that_returns_truncated_after_a_failover_gets_its_records_back(self):
-        self.fill()
+    def fail_over_and_lose(self, write):
+        """The source's disk returns to its state before `write`, whose records were copied."""
         node, saved = self.source.cluster[1], os.path.join(self.source.directory, "earlier")
         node.stop()
         self.assertEqual(harness.run("cp", "-a", "--sparse=always", node.data_dir, saved).code, 0)
-        self.source.start().write(self.name, numbered(10, 5))
+        self.source.start()
+        write()
         self.follow()
         self.source.kill()
         shutil.rmtree(node.data_dir)
         os.rename(saved, node.data_dir)
         self.operate("failover")
+
+    def test_a_restored_source_gets_the_values_of_a_compacted_topic_back(self):
+        topic = keyed_topic.KeyedTopic(self.source.lance, self.name).create()
+        topic.write([(b"a", b"saved")])
+        self.fail_over_and_lose(lambda: topic.write([(b"b", b"lost"), (b"c", b"lost")]))
+        self.source.start()
+        topic = keyed_topic.KeyedTopic(self.source.lance, self.name)
+        topic.write([(b"d", b"1"), (b"d", b"2"), (b"d", b"3")])
+        topic.wait_clean()  # No offset of a lost record has a record at the source any more.
+        self.operate("return", "--renumber")
+        self.assertEqual(topic.table(), {b"a": b"saved", b"b": b"lost", b"c": b"lost", b"d": b"3"})
+
+    def test_a_restored_source_of_the_same_length_needs_new_offsets(self):
+        self.fill()
+        self.fail_over_and_lose(lambda: self.source.write(self.name, numbered(10, 5)))
+        self.source.start().write(self.name, [b"instead"] * 5)
+        self.assertIn("other records at the source from offset 10 on",
+                      self.site.refused("mirror", "return", self.name, self.name, "--yes"))
+
+    def test_a_source_that_returns_truncated_after_a_failover_gets_its_records_back(self):
+        self.fill()
+        self.fail_over_and_lose(lambda: self.source.write(self.name, numbered(10, 5)))
         self.site.write(self.name, numbered(15, 2))
         self.site.commit(group := self.name + "-readers", self.name, 12)
 
