@@ -1,6 +1,7 @@
 """`./dev containers` runs these tests of the image inside engine.sh."""
 
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -68,6 +69,23 @@ class Volumes(Engine):
             self.shell(f"docker exec {node} lnc produce -t a --data kept; docker rm -f {node}")
             self.assertEqual(self.shell(f"docker exec {self.start(options)} lnc consume -t a"), "kept\n")
 
+    def test_a_node_with_its_own_settings_finds_the_volume_too(self):
+        for number, (options, arguments) in enumerate((("-e LANCE_KAFKA_BIND=0.0.0.0:9092", ""),
+                                                       ("", "--listen 0.0.0.0:1992"))):
+            for command in ("produce -t a --data kept", "consume -t a"):
+                node = self.start(f"{options} -v data-{number}:/var/lib/kafka/data", arguments)
+                output = self.shell(f"docker exec {node} lnc {command}; docker rm -f {node} >&2")
+            self.assertEqual(output, "kept\n")
+
+    def test_a_volume_that_is_added_later_hides_no_records(self):
+        first = self.start("")
+        self.shell(f"docker exec {first} lnc produce -t a --data kept; docker stop {first}")
+        options = f"--volumes-from {first} -v data:/var/lib/lance"
+        refusal = self.shell(f"docker run --name second {options} lance:test", 2)
+        command = re.search(r"run: (docker run .*?)\. To start", refusal)[1]
+        self.shell(command.replace("CONTAINER IMAGE", "second lance:test"))
+        self.assertEqual(self.shell(f"docker exec {self.start(options)} lnc consume -t a"), "kept\n")
+
     def test_a_volume_of_another_user_stops_the_start(self):
         self.assertIn("chown -R 1992:1992",
                       self.shell(f"docker run -v {harness.temp_dir()}:/bitnami/kafka lance:test", 2))
@@ -106,6 +124,13 @@ class Compose(Engine):
                             f"{{KAFKA_LOG_DIRS: /var/lib/kafka/data, KAFKA_LOG_RETENTION_HOURS: {hours}}}}}}}")
             output = self.shell(f"{compose} up --wait >&2; {compose} exec -T kafka lnc {command}")
         self.assertEqual(output, "kept\n")
+
+    def test_lnc_reaches_a_node_without_a_majority(self):
+        compose = f"LANCE_IMAGE=lance:test docker compose -f {HERE}/../../k8s/compose/three-nodes.yaml"
+        self.addCleanup(self.shell, f"{compose} down")
+        self.shell(f"{compose} up -d kafka-3")
+        wait_for(lambda: self.shell(f"{compose} exec -T kafka-3 lnc cluster status 2>&1 || true"),
+                 lambda text: "node 3" in text)
 
     def test_three_nodes_survive_the_loss_of_one(self):
         compose = self.up("three-nodes")

@@ -86,6 +86,7 @@ class Entrypoint(Scripts):
                                   "entrypoint doctor": "[doctor]\n",
                                   "LANCE_AUTH_ENABLED=1 entrypoint": "[]\n",
                                   "LANCE_LISTENER_A_BIND=127.0.0.1:0 entrypoint": "[]\n",
+                                  "LANCE_CLUSTER_INSECURE=true entrypoint": "[--kafka-env ",
                                   "LANCE_TLS_PORT=tcp://127.0.0.1:1 entrypoint": "[--kafka-env "}.items():
             self.assertIn(expected, self.shell(command, 2))
         self.assertEqual(self.shell("entrypoint bash -c 'echo init'"), "init\n")
