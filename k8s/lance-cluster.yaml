@@ -470,6 +470,22 @@ rules:
     - pods
     verbs:
     - get
+  - apiGroups:
+    - ""
+    resourceNames:
+    - data-lance-0
+    - data-lance-1
+    - data-lance-2
+    - data-lance-3
+    - data-lance-4
+    - data-lance-5
+    - data-lance-6
+    - data-lance-7
+    - data-lance-8
+    resources:
+    - persistentvolumeclaims
+    verbs:
+    - get
 ---
 # Source: lance/templates/update_jobs.yaml
 apiVersion: rbac.authorization.k8s.io/v1

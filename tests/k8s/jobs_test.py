@@ -139,6 +139,14 @@ class Jobs(harness.Test):
         self.forbidden = ["GET"]
         self.job("prepare", "it is forbidden", **values)
 
+    def test_no_new_node_starts_on_the_volume_of_an_earlier_installation(self):
+        for number, day in enumerate((2, 3, 2, 2, 1)):
+            name = f"data-lance-{number}"
+            self.objects[name] = {"metadata": {"name": name, "creationTimestamp": f"2027-01-0{day}T00:00:00Z"}}
+        values = {"TLS": "off", "ALLOW_FEWER_REPLICAS": "false"}
+        self.job("prepare", NODES="4", **values)
+        self.job("prepare", "kubectl delete pvc --namespace shop data-lance-4\n", NODES="5", **values)
+
     def test_secrets_are_made_once_and_a_new_name_changes_only_the_certificate(self):
         names = {"TLS_SECRET": "tls", "CA_SECRET": "ca", "ADMIN_SECRET": "admin", "USER_SECRETS": "a b"}
         self.job("secrets", "does not exist", TLS_SECRET="tls", TLS_NAMES="one")

@@ -1,9 +1,13 @@
 {{- $name := include "lance.name" . -}}
 {{- $pods := list -}}
+{{- $volumes := list -}}
 {{- range until 9 }}{{ $pods = append $pods (printf "%s-%d" $name .) }}{{ end -}}
+{{- range $pods }}{{ $volumes = append $volumes (printf "data-%s" .) }}{{ end -}}
 
 {{ include "lance.job" (dict "root" . "program" "prepare" "hook" "pre-install,pre-upgrade,pre-rollback" "weight" 20
-  "rules" (list (dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods "verbs" (list "get")))
+  "rules" (list
+    (dict "apiGroups" (list "") "resources" (list "pods") "resourceNames" $pods "verbs" (list "get"))
+    (dict "apiGroups" (list "") "resources" (list "persistentvolumeclaims") "resourceNames" $volumes "verbs" (list "get")))
   "env" (dict "MOVE_INTERVAL" .Values.update.moveInterval "NODES" .Values.nodes "TLS" (include "lance.tlsMode" .) "ALLOW_FEWER_REPLICAS" .Values.update.allowFewerReplicas)
   "sources" (include "lance.credentials" (dict "root" . "optional" true) | fromYamlArray)) }}
 
