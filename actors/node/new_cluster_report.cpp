@@ -278,6 +278,10 @@ std::string text_of(const bucket_restore_report& report) {
           restore_cautions(report);
   if (found.tees > 0)
     text += "\nTees are paused. After lnc tee resume they may send some records again.\n";
+  if (found.rewound_tees > 0)
+    text += "Tees into topics of this cluster (" + std::to_string(found.rewound_tees) +
+            ") start again at their source's first record, because the\ntarget may have lost "
+            "records. To repeat fewer, run lnc tee rewind before you resume them.\n";
   if (found.mirrors > 0)
     text += "\nMirrors (" + counted(found.mirrors, "link") +
             ") only read their sources: see lnc mirror status, and repeat what you need.\n";

@@ -361,7 +361,8 @@ void full_disks(const health_facts& facts, node_ids full, std::vector<finding>& 
         "disk full: " + nodes_named(full) + (full.size() == 1 ? " is" : " are") +
             " read-only until disk space is freed",
         "if other programs fill the disk, remove their files; otherwise "
-        "find the largest topics (lnc topic list), then lower their retention: lnc topic "
+        "find the largest topics (lnc topic list). If they are tiered, only repair their uploads: "
+        "lnc remote status. If not, lower their retention: lnc topic "
         "set TOPIC --max-bytes SIZE, or delete them: lnc topic delete TOPIC",
         full));
 }

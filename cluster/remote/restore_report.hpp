@@ -40,6 +40,7 @@ struct restore_report {
   std::uint64_t acls = 0;  ///< Access rules count as ACLs.
   std::uint64_t quotas = 0;
   std::uint64_t tees = 0;
+  std::uint64_t rewound_tees = 0; ///< Their targets are topics of this cluster.
   std::uint64_t mirrors = 0;
   std::uint64_t consumer_groups = 0;
   std::uint64_t open_transactions = 0;

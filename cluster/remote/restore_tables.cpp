@@ -193,12 +193,21 @@ partitions_in_restore restored_meta::partitions(bool copies_all) const {
   return made;
 }
 
+// Such a target has lost the records that were not uploaded, and no state tells where they began in
+// the source.
+bool restored_meta::has_restored_target(const tee& row) const {
+  const auto target = wire::parse_tee_target(row.to);
+  return target && target->kind == wire::tee_kind::topic && topics_.find(target->topic) != nullptr;
+}
+
 void restored_meta::count(restore_report& report) const {
   report.topics = topics_.topics().size();
   report.users = rights_.tokens().rows().size();
   report.acls = rights_.acls().size() + rights_.rules().rules().size();
   report.quotas = rights_.quotas().size();
   report.tees = tees_.rows().size();
+  for (const auto& [id, row] : tees_.rows())
+    report.rewound_tees += has_restored_target(row) ? 1 : 0;
   report.mirrors = mirrors_.links().size();
 }
 
@@ -232,10 +241,14 @@ encoded_entries restored_meta::finish(partitions_in_restore& partitions,
   // as duplicates. The seed is random, so consecutive ids are as unlikely to collide as any others.
   for (auto [id, row] : tees_.rows()) {
     auto* partition = find_in_restore(partitions, {row.topic, row.partition});
-    const bool moves = partition != nullptr && partition->moves_back(row.cursor.offset);
+    auto offset = row.cursor.offset;
+    if (partition != nullptr && partition->moves_back(offset))
+      offset = partition->restored.found.end.offset;
+    if (partition != nullptr && has_restored_target(row))
+      offset = std::min(offset, partition->restored.found.begin.offset);
     row.paused = true;
     row.producer = (seed += 4) >> 1U | 1U;
-    row.cursor = {0, moves ? partition->restored.found.end.offset : row.cursor.offset, 0};
+    row.cursor = {0, offset, 0};
     entries_.push_back(encode(tee_entry{tee_kept{std::move(row)}}));
   }
   for (const auto& each : mirror::plan_reading_only(mirrors_))

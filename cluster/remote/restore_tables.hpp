@@ -48,6 +48,7 @@ class restored_meta {
   result<> take(const std::vector<std::byte>& entry, node_id self);
   result<> take_place(topology_entry entry, node_id self);
   [[nodiscard]] topic_partition partition_of(log_id log) const noexcept;
+  [[nodiscard]] bool has_restored_target(const tee& row) const;
 
   encoded_entries entries_;
   metadata topics_;

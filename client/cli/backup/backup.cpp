@@ -126,8 +126,10 @@ class backup_command {
 
   // What earlier states say of topics that the newest one lacks: it was made with --except.
   tried<> find_earlier() {
-    for (auto& topic : previous_.topics)
+    for (auto& topic : previous_.topics) {
+      known_names_.insert(topic.name);
       known_.emplace(topic.id, std::move(topic));
+    }
     std::set<topic_id> wanted;
     for (const auto& topic : state_.topics)
       for (std::uint32_t at = 0; at < topic.partitions.size() && !known_.contains(topic.id); ++at) {
@@ -156,6 +158,14 @@ class backup_command {
                    partition < before->second.partitions.size()
                ? &before->second.partitions[partition]
                : nullptr;
+  }
+
+  // Returns true if a partition of the topic that no state has was added since the last backup, and
+  // so began at offset 0. A topic that replaces a saved one may be a restore, which begins later.
+  [[nodiscard]] bool starts_at_zero(const saved_topic& topic) const {
+    return known(topic, 0) != nullptr ||
+           (previous_.time_s != 0 && topic.created_at >= previous_.time_s &&
+            !known_names_.contains(topic.name));
   }
 
   tried<> look_at_cluster() {
@@ -568,7 +578,8 @@ class backup_command {
       const auto* before = known(topic, each.partition);
       if (gone_.contains(each.topic))
         continue;
-      now.missed_from = missed_from(before, each.told, now);
+      now.missed_from =
+          missed_from(before, starts_at_zero(topic) ? wire::log_begin{} : each.told, now);
       fresh.topics[each.topic].partitions[each.partition] = now;
       if (!now.missed_from && before != nullptr && before->start == now.start)
         now.missed_from = before->missed_from;
@@ -663,6 +674,7 @@ class backup_command {
   std::multimap<std::int64_t, saved_partition*> open_transactions_;
   backup_directory directory_;
   backup_state previous_;
+  std::set<std::string> known_names_;     ///< The topics of `previous_`.
   std::map<topic_id, saved_topic> known_; ///< as the newest state has them that has them
   backup_state state_;
   std::uint64_t last_time_s_ = 0;

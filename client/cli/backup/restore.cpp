@@ -216,8 +216,30 @@ class restore_command {
     });
     if (!options_.topics.empty())
       state_.access = {};
-    std::erase_if(state_.tees, [this](const wire::tee_info& tee) {
-      return std::ranges::find(state_.topics, tee.topic, &saved_topic::name) == state_.topics.end();
+    return choose_tees();
+  }
+
+  // A tee from a topic that is not restored still runs, but its restored target lacks what it has
+  // copied since the backup.
+  tried<> choose_tees() {
+    const auto is_restored = [this](const std::string& name) {
+      return std::ranges::find(state_.topics, name, &saved_topic::name) != state_.topics.end();
+    };
+    for (const auto& tee : state_.tees)
+      if (const auto target = wire::parse_tee_target(tee.to);
+          target && target->kind == wire::tee_kind::topic && is_restored(target->topic) &&
+          !is_restored(tee.topic))
+        tees_to_rewind_.push_back(tee);
+    std::erase_if(state_.tees, [&](const wire::tee_info& tee) { return !is_restored(tee.topic); });
+    if (tees_to_rewind_.empty())
+      return {};
+    const auto running = admin_.list_tees();
+    if (!running)
+      return broker_trouble(running.error());
+    std::erase_if(tees_to_rewind_, [&](const wire::tee_info& saved) {
+      return std::ranges::none_of(running->tees, [&](const wire::tee_info& each) {
+        return each.id == saved.id && each.created_at == saved.created_at && each.to == saved.to;
+      });
     });
     return {};
   }
@@ -1046,6 +1068,9 @@ class restore_command {
             " --sample " + std::to_string(static_cast<double>(tee.sample) / wire::tee_sample_all);
       commands.push_back(runtime::lnc_command("tee create", tee.topic, command));
     }
+    for (const auto& tee : tees_to_rewind_)
+      commands.push_back("lnc tee rewind " + std::to_string(tee.id) + " --to " +
+                         std::to_string(tee.offset.value));
     for (auto& each : commands)
       if (!runtime::safe_to_paste(each))
         each = "# One command is left out, because a name in it is not safe to paste.";
@@ -1144,6 +1169,7 @@ class restore_command {
   backup_directory directory_;
   backup_state state_;
   std::vector<topic_plan> plans_;
+  std::vector<wire::tee_info> tees_to_rewind_;
   std::atomic<std::uint64_t> sent_bytes_{0};
   const std::uint64_t began_s_ = runtime::real_clock{}.wall_ns() / s_in_ns;
   std::optional<wire::rule_facts> own_rule_; ///< The restore has added it for the caller.

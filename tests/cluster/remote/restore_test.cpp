@@ -197,6 +197,21 @@ TEST_CASE("restore: tables, offsets and logs return, and the bucket is only read
   CHECK(twice.table.restores(here.orders).size() == 2);
 }
 
+TEST_CASE("restore: a tee into a topic of the cluster starts again at its source's first record") {
+  restore_scene here;
+  here.upload({"a=1", "b=1"});
+  here.store_tables({encode(tee_entry{
+      tee_kept{{.id = 1, .topic = topic_id{1}, .cursor = {1, byte_offset{9999}, 5}, .to = "0"}}})});
+  const auto made = here.restore().value();
+  CHECK(made.report.rewound_tees == 1);
+  std::vector<byte_offset> offsets;
+  for (const auto& entry : made.meta)
+    if (const auto kept = decode_tee_entry(entry))
+      offsets.push_back(std::get<tee_kept>(*kept).row.cursor.offset);
+  CHECK(made.report.partitions[0].found.end.offset > byte_offset{});
+  CHECK(offsets == std::vector{byte_offset{}});
+}
+
 TEST_CASE("restore: without copy_all, topics that are not tiered get their records and a warning") {
   restore_scene here;
   here.upload({"a=1", "b=1"});

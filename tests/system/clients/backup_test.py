@@ -351,6 +351,21 @@ class OneNode(Test):
         outcome = self.lnc(self.server, "backup", self.directory, "--strict", code=INCOMPLETE)
         self.assertIn("records 60 to 64", outcome.errors)
 
+    def test_what_retention_removed_from_new_topics_and_partitions_is_named(self):
+        self.create("wider")
+        self.backup(self.server, "--strict")
+        self.lnc(self.server, "topic", "add-partitions", "wider", "1")
+        self.create("fresh")
+        for topic, partition in (("wider", 1), ("fresh", 0)):
+            self.lnc(self.server, "produce", "--topic", topic, "--partition", partition, "--data", "x")
+            self.lnc(self.server, "topic", "set", topic, "--max-age", "1s")
+            wait_for(lambda topic=topic: self.lnc(self.server, "--json", "topic", "describe", topic).json_lines(),
+                     lambda told: told[0]["partitions"][-1]["start"] > 0, every=0.2)
+        outcome = self.lnc(self.server, "--json", "backup", self.directory, "--strict", code=INCOMPLETE)
+        self.assertCountEqual([(gap["topic"], gap["partition"], gap["records"])
+                               for gap in outcome.json_lines()[-1]["passed_over"]],
+                              [("wider", 1, 1), ("fresh", 0, 1)])
+
     def test_retention_empties_a_partition_during_the_run(self):
         self.create("short")
         self.create("kept")
@@ -864,6 +879,24 @@ class OneNode(Test):
 
 
 class Tees(Test):
+    def test_the_tee_into_a_restored_topic_is_rewound(self):
+        with harness.Broker() as node:
+            server = server_of(node)
+
+            def write_and_copy(value):
+                self.lnc(server, "produce", "--topic", "orders", "--data", value)
+                end = content(server)[0]["orders"][1][0][2]
+                wait_for(lambda: self.lnc(server, "--json", "tee", "list").json_lines()[0]["offset"], equals=end)
+
+            self.lnc(server, "topic", "create", "orders")
+            self.lnc(server, "tee", "create", "orders", "--to", "copy")
+            write_and_copy("saved")
+            self.backup(server)
+            write_and_copy("later")
+            self.lnc(server, "topic", "delete", "copy", "--yes")
+            self.run_printed(self.restore(server, "--topic", "copy")["commands_left"], LANCE_SERVER=server)
+            wait_for(lambda: self.lnc(server, "consume", "--topic", "copy").text, equals="saved\nlater\n")
+
     def test_the_printed_commands_continue_where_each_tee_was(self):
         """Also for the default topic, whose offsets move, and for words that a shell takes apart."""
         small = harness.SMALL_SEGMENTS + "[retention]\nmax_bytes = 16777216\n"
