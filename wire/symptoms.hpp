@@ -291,6 +291,7 @@ struct node_symptoms {
   /// The report is absent if the node has no bucket and no topic is tiered.
   std::optional<remote_report> remote{};
   std::vector<transaction_habit> transactions{};
+  std::optional<bool> auth_enabled{}; ///< Nodes before 0.6.0 do not report it.
   static void layout(auto& self, auto& io) {
     io("version", self.version);
     io("groups", self.groups);
@@ -304,6 +305,7 @@ struct node_symptoms {
     io("omitted_warnings", self.omitted_warnings, {.sparse = true});
     io("remote", self.remote, {.sparse = true});
     io("transactions", self.transactions, {.sparse = true});
+    io("auth_enabled", self.auth_enabled, {.sparse = true});
   }
 };
 

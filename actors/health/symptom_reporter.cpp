@@ -151,12 +151,12 @@ void symptom_reporter::sample() {
                now_ms);
 }
 
-result<std::string> symptom_reporter::report(const report_call& call) {
+result<std::string> symptom_reporter::report(const report_call& call, bool auth_enabled) {
   const auto query = wire::decode_symptoms_query(as_bytes(call.query));
   if (!query)
     return fail(errc::invalid_request);
   sample();
-  wire::node_symptoms found{.version = LANCE_VERSION};
+  wire::node_symptoms found{.version = LANCE_VERSION, .auth_enabled = auth_enabled};
   {
     const std::lock_guard lock{mutex_};
     found.acks = acks_.symptoms(symptom_clock_ms());

@@ -46,7 +46,7 @@ class symptom_reporter {
   void sample();
   /// Returns the report as the caller may see it. With a nearly full disk or share, the call
   /// blocks while the node lists its partitions.
-  [[nodiscard]] result<std::string> report(const report_call& call);
+  [[nodiscard]] result<std::string> report(const report_call& call, bool auth_enabled);
 
  private:
   void add_largest_topic(wire::disk_symptoms& disk, const visible_names& visible) const;

@@ -210,7 +210,7 @@ struct log_placed {
 };
 
 /// Storage to metadata, of `__meta`, and to the coordinator of groups, of their logs: all that was
-/// committed in earlier terms lies before `end`, as far as readers see.
+/// committed in earlier terms, or before this node started, lies before `end`.
 struct journal_settled {
   term in_term;
   byte_offset end;

@@ -118,7 +118,9 @@ void client_logins::drop_revoked_logins() {
       drop_login(*each);
 }
 
+// The client does not become User:ANONYMOUS, to whom its own DENY would not apply.
 void client_logins::drop_login(connection& of) {
+  of.client.stranger.by_sasl_listener = true;
   of.client.login_ends_ns = client_notes::never_ends_ns;
   set_caller(of, book_->with_login(of.client.current_caller(), std::nullopt));
   if (of.client.who == nullptr)

@@ -364,8 +364,9 @@ void node_actors::spawn_groups(const config::config& values) {
   hold_watch_ = std::make_unique<hold_watch>(dial_own_node(networks_), holds_,
                                              with_.disk.directory->formats());
   provide_health(values);
-  reports_.provide(std::string{wire::symptoms_report},
-                   [this](const report_call& call) { return symptoms_->report(call); });
+  reports_.provide(std::string{wire::symptoms_report}, [this](const report_call& call) {
+    return symptoms_->report(call, with_.access.current()->enabled);
+  });
   lag_watch_ = std::make_unique<lag_watch>(
       dial_own_node(networks_), lags_, with_.metrics.make_set(), with_.memory.shares.groups.limit(),
       wire::retention{values.retention.max_age_s, values.retention.max_bytes}, *retentions_,

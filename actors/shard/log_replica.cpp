@@ -668,11 +668,13 @@ void log_replica::report_leader(const log_led& what) {
     shard_.send(shard_.cluster_routes.forwarder, what);
 }
 
-// A batch of the current term is committed: all that earlier terms committed lies before it.
+// A batch of the current term is committed: all that earlier terms committed lies before it. A
+// follower that restarts within a term must also have what the leader has committed meanwhile.
 void log_replica::report_settled() {
   const auto now_in = core().current_term();
   if (settled_in_ == now_in || visible_.next != core().log().committed_end ||
-      !core().knows_earlier_terms())
+      !core().knows_earlier_terms() ||
+      (core().now() != role::leader && visible_.next < core().announced_end()))
     return;
   settled_in_ = now_in;
   shard_.send(shard_.user_of(log_.id), journal_settled{now_in, visible_.end, log_.id});

@@ -466,10 +466,10 @@ outcome<> admin::report_tee(const wire::tee_report& report) {
 // --- one request ---------------------------------------------------------------------------------
 
 // Of several servers, one that is cut off from the others refuses every change, and a change is not
-// repeated by itself. So the way to the leader is found by a question.
+// repeated by itself. So the way to the leader is found by a question that needs no permission.
 void admin::find_leader() {
-  const auto payload = wire::encode(wire::describe_topic_request{{}, topic_id{0}, false});
-  request what{wire::command::describe_topic, as_bytes(payload), wire::command::topic_response};
+  const auto payload = wire::encode(wire::list_tees_request{"0"});
+  request what{wire::command::list_tees, as_bytes(payload), wire::command::topic_response};
   what.settles = false;
   static_cast<void>(call(what));
 }

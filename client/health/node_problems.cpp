@@ -342,6 +342,23 @@ class node_advisor {
   const std::uint64_t now_ms_;
 };
 
+void add_nodes_without_auth(std::vector<problem>& to, const cluster_symptoms& symptoms) {
+  std::vector<node_id> open;
+  bool has_auth = false;
+  for (const auto& [node, each] : symptoms.nodes) {
+    has_auth = has_auth || each.auth_enabled == true;
+    if (each.auth_enabled == false)
+      open.push_back(node);
+  }
+  if (!has_auth || open.empty())
+    return;
+  auto& made = to.emplace_back(problem_of("auth_differs", node_words(open)));
+  made.cause = "Other nodes require a login. A client that connects to " + node_words(open) +
+               " may read, change and delete everything in the cluster.";
+  made.remedy = "Give all nodes the same section [auth], and restart those that you change.";
+  made.nodes = std::move(open);
+}
+
 } // namespace
 
 std::string node_words(const std::vector<node_id>& nodes) {
@@ -362,6 +379,7 @@ std::vector<problem> node_problems(const cluster_findings& found, const cluster_
     problems.front().severity = problem_severity::critical;
   for (const auto& each : found.findings)
     problems.push_back(advisor.from_finding(each));
+  add_nodes_without_auth(problems, symptoms);
   advisor.add_slow_acks(problems);
   advisor.add_warnings(problems);
   advisor.add_low_disks(problems);

@@ -170,6 +170,7 @@ lance_system_test("closed terminal" SCRIPT node/terminal_test.py)
 
 lance_system_test("users, and where lnc looks for them" SCRIPT security/users_test.py)
 lance_system_test("switching TLS on, and nodes that return" SCRIPT security/tls_switch_test.py)
+lance_system_test("logins while nodes differ" SCRIPT security/cluster_logins_test.py)
 lance_system_test("who may do what" SCRIPT security/auth_test.py)
 lance_system_test("tls" SCRIPT security/tls_test.py)
 lance_system_test("named listeners" SCRIPT security/listeners_test.py)
