@@ -2,7 +2,7 @@
 // its disk uses its epochs a second time, so this file also compares records. Two rules decide:
 //
 // - If both sides have the same record at an offset, the logs are the same up to that offset.
-// - Compaction removes a value only if the log has a later record of its key.
+// - A value that the source lacks is not lost if the source has a later record of its key.
 #include "cluster/mirror/common_ends.hpp"
 
 #include <algorithm>
@@ -70,10 +70,9 @@ class log_comparison {
     return {};
   }
 
-  /// The second step reads both logs from that record on. It returns the offset at which they part,
-  /// or nothing if compaction explains each copied record that the source lacks.
-  call_result<std::optional<std::int64_t>> finish(source_cluster& source, const source_topic& there,
-                                                  std::int64_t watermark) {
+  /// The second step reads both logs from that record on, and enters the result in `end`.
+  call_result<> finish(source_cluster& source, const source_topic& there, std::int64_t watermark,
+                       common_end& end) {
     for (auto next = same_end_; next < (differs_ || absent_keys_.empty() ? top_ : watermark);) {
       const auto copy = next < top_ ? read_copy(next, return_read_bytes, true) : digest_window{};
       if (!copy)
@@ -88,8 +87,12 @@ class log_comparison {
         return tl::unexpected{batches.error()};
       next = compare(*copy, window_of(*batches, next));
     }
-    const bool has_parted = differs_ || !std::exchange(absent_keys_, {}).empty();
-    return has_parted ? std::optional{same_end_} : std::nullopt;
+    const bool lacks_values = !std::exchange(absent_keys_, {}).empty();
+    if (differs_)
+      end.offset = same_end_;
+    else if (lacks_values)
+      end.doubtful_from = same_end_;
+    return {};
   }
 
  private:
@@ -214,11 +217,11 @@ call_result<> search_together(source_cluster& source, const source_topic& there,
   }
 }
 
-call_result<std::vector<std::int64_t>>
-ends_by_epochs(source_cluster& source, target_cluster& target, const copied_topic& topic) {
+call_result<std::vector<common_end>> ends_by_epochs(source_cluster& source, target_cluster& target,
+                                                    const copied_topic& topic) {
   const auto& row = *topic.row;
   const auto partings = std::move(find_partings(source, target, std::span{&topic, 1}).front());
-  std::vector<std::int64_t> ends;
+  std::vector<common_end> ends;
   for (std::uint32_t at = 0; at < partings.size(); ++at) {
     if (!partings[at])
       return tl::unexpected{partings[at].error()};
@@ -227,24 +230,24 @@ ends_by_epochs(source_cluster& source, target_cluster& target, const copied_topi
     // After a recopy `parted` is about the former topic. Otherwise a truncation has set it.
     if (place.parted >= 0 && row.epoch_base == row.first_epoch_base)
       end = std::min(end, place.parted);
-    ends.push_back(*partings[at] < 0 ? end : std::min(end, *partings[at]));
+    ends.push_back({*partings[at] < 0 ? end : std::min(end, *partings[at])});
   }
   return ends;
 }
 
 } // namespace
 
-call_result<std::vector<std::int64_t>> find_common_ends(source_cluster& source,
-                                                        target_cluster& target,
-                                                        const source_topic& there,
-                                                        const copied_topic& topic) {
+call_result<std::vector<common_end>> find_common_ends(source_cluster& source,
+                                                      target_cluster& target,
+                                                      const source_topic& there,
+                                                      const copied_topic& topic) {
   auto ends = ends_by_epochs(source, target, topic);
   if (!ends)
     return ends;
   std::vector<source_partition> partitions;
   std::vector<log_id> copies;
   for (std::uint32_t at = 0; at < ends->size(); ++at)
-    if ((*ends)[at] > 0) {
+    if ((*ends)[at].offset > 0) {
       partitions.push_back({there.name, topic.first + at});
       copies.push_back(topic.logs[at]);
     }
@@ -264,17 +267,15 @@ call_result<std::vector<std::int64_t>> find_common_ends(source_cluster& source,
                          partition_text(partitions[i]) + " cannot be read here now");
     logs.try_emplace(partition, target, expander, partitions[i], copies[i],
                      std::max({*starts[i], extents[i]->start, returned_end(*topic.row, partition)}),
-                     std::min((*ends)[partition - topic.first], *watermarks[i]));
+                     std::min((*ends)[partition - topic.first].offset, *watermarks[i]));
   }
   if (const auto searched = search_together(source, there, logs); !searched)
     return tl::unexpected{searched.error()};
   for (std::size_t i = 0; i < partitions.size(); ++i) {
     const auto partition = partitions[i].partition;
-    const auto parting = logs.at(partition).finish(source, there, *watermarks[i]);
-    if (!parting)
-      return tl::unexpected{parting.error()};
     auto& end = (*ends)[partition - topic.first];
-    end = parting->value_or(end);
+    if (const auto done = logs.at(partition).finish(source, there, *watermarks[i], end); !done)
+      return tl::unexpected{done.error()};
   }
   return ends;
 }

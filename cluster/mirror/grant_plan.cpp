@@ -182,8 +182,14 @@ class grant_planner {
   }
 
   void keep(const grant& one) {
-    if (wanted_.insert(one).second && !is_denial(one) && !source_implies(one))
+    if (!wanted_.insert(one).second || is_denial(one))
+      return;
+    if (!source_implies(one))
       note("the source has revoked a right that still holds here. To repeat that", one, false);
+    else if (state_.compares_rules && !is_on_topics(one) && !state_.at_source.contains(one))
+      note("an ACL that was copied from a rule allows more than the rule, such as deleting "
+           "groups. When lnc acl list shows the rule here, remove the ACL",
+           one, false);
   }
 
   // Returns the name or pattern of a grant that is only for topics which the link may copy later.

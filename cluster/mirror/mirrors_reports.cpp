@@ -140,12 +140,14 @@ wire::mirror_standing mirror_reports::standing_of(const wire::mirror_topic& row,
     const auto found = heard->second.nodes.find(node);
     return found != heard->second.nodes.end() && found->second.revision >= row.revision;
   };
-  const auto knows_or_is_away = [&](node_id node) {
+  const auto is_away = [&](node_id node) {
     const auto up = up_ns_.find(node);
-    return knows(node) || now_ns > (up == up_ns_.end() ? began_ns_ : up->second) + away_ns;
+    return now_ns > (up == up_ns_.end() ? began_ns_ : up->second) + away_ns;
   };
-  return {row.name, row.revision, row.is_fetched(), std::ranges::all_of(nodes, knows_or_is_away),
-          std::ranges::all_of(holders, knows)};
+  return {
+      row.name, row.revision, row.is_fetched(),
+      std::ranges::all_of(nodes, [&](node_id node) { return knows(node) || is_away(node); }),
+      std::ranges::all_of(holders, [&](node_id node) { return knows(node) && !is_away(node); })};
 }
 
 wire::mirror_link_status mirror_reports::status_of(const wire::mirror_link& link,

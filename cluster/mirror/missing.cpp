@@ -117,11 +117,11 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
   const auto* row = tables->table.find_topic(asked.topic);
   const auto here = tables->topics.find(asked.topic);
   const source_partition at{asked.topic, asked.partition};
-  // The next two errors have no cause, because the request is invalid and a retry does not help.
-  if (row == nullptr || row->link != asked.link.name || here == tables->topics.end() ||
-      asked.partition >= here->second.logs.size())
-    return failed_with(mirror_cause::none,
-                       "link " + asked.link.name + " has no " + partition_text(at));
+  // An error has no cause if the request is invalid, so that a retry does not help.
+  const auto no_partition =
+      failed_with(mirror_cause::none, "link " + asked.link.name + " has no " + partition_text(at));
+  if (row == nullptr || row->link != asked.link.name || here == tables->topics.end())
+    return no_partition;
   if (!row->is_forked())
     return failed_with(mirror_cause::none,
                        "topic " + row->name + " is " + std::string{wire::to_text(row->state)} +
@@ -133,8 +133,13 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
     return failed_with(mirror_cause::recreated,
                        "the source's topic " + row->name +
                            " was created again, so all of its records are missing here");
-  if (asked.partition >= there->partitions.size())
+  const auto& logs = here->second.logs;
+  const bool has_copy = asked.partition < logs.size();
+  if (asked.partition >= there->partitions.size()) {
+    if (!has_copy)
+      return no_partition;
     return wire::missing_page{.next = 0, .end = 0};
+  }
   const auto start = source.offsets({&at, 1}, source_position::start, 0).front();
   const auto end = source.offsets({&at, 1}, source_position::watermark, 0).front();
   const auto stable = source.offsets({&at, 1}, source_position::stable, 0).front();
@@ -143,13 +148,13 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
       return tl::unexpected{each->error()};
 
   const auto place = fork_of_partition(*row, asked.partition);
-  const auto log = here->second.logs[asked.partition];
+  const auto log = has_copy ? logs[asked.partition] : log_id{};
   auto fork = place.fork;
-  if (asked.from < fork) {
+  if (has_copy && asked.from < fork) {
     const auto common = find_common_ends(source, target, *there, {row, {&log, 1}, asked.partition});
     if (!common)
       return tl::unexpected{common.error()};
-    fork = common->front();
+    fork = common->front().offset;
   }
   const auto first = place.stable < 0 ? fork : std::min(fork, place.stable);
   wire::missing_page page{.next = std::max({asked.from, first, *start}),
@@ -174,15 +179,17 @@ call_result<wire::missing_page> find_missing(const wire::ask_mirror_request& ask
            each.head.base_offset >= page.end;
   });
 
-  const auto extent = target.extents({&log, 1}).front();
-  if (!extent)
-    return failed_with(mirror_cause::local_failure,
-                       partition_text(at) + " cannot be read here now; try again");
-  auto done = drop_kept(*batches, target, *row, asked.partition, log, fork, *extent);
-  if (done)
-    done = drop_repeated(*batches, target, log, place.fork, *extent);
-  if (!done)
-    return tl::unexpected{done.error()};
+  if (has_copy) {
+    const auto extent = target.extents({&log, 1}).front();
+    if (!extent)
+      return failed_with(mirror_cause::local_failure,
+                         partition_text(at) + " cannot be read here now; try again");
+    auto done = drop_kept(*batches, target, *row, asked.partition, log, fork, *extent);
+    if (done)
+      done = drop_repeated(*batches, target, log, place.fork, *extent);
+    if (!done)
+      return tl::unexpected{done.error()};
+  }
   for (const auto& each : *batches)
     page.batches.insert(page.batches.end(), each.bytes.begin(), each.bytes.end());
   return page;

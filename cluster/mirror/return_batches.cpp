@@ -78,28 +78,29 @@ std::string_view why_renumbered(const target_batch& batch, std::int64_t expected
   return {};
 }
 
-call_result<returned_batch> batch_to_return(const target_batch& batch, bool renumber,
-                                            wire::kafka::expander& expander) {
+call_result<returned_batch> batch_to_return(const target_batch& batch, std::int64_t from,
+                                            bool renumber, wire::kafka::expander& expander) {
   using namespace wire::kafka;
   auto head = head_of_target_batch(batch);
   returned_batch made{.local_end = batch.end};
   if (batch.aborted || head.control || head.is_blank())
     return made;
-  made.records = head.records;
-  if (head.has_gaps()) {
+  if (head.has_gaps() || head.base_offset < from) {
     batch_builder dense{made.bytes, {}};
-    std::int64_t count = 0;
     const bool whole = visit_records(head, batch.bytes, expander, [&](const record& each) {
+      if (each.offset < from)
+        return;
       dense.add(each.timestamp, each.key, each.value, static_cast<std::size_t>(each.header_count),
                 each.headers);
-      return_add_run(made.runs, {each.offset, count++, 1});
+      return_add_run(made.runs, {each.offset, made.records++, 1});
     });
-    if (!whole || !dense.finish(head.compression))
+    if (!whole || (made.records > 0 && !dense.finish(head.compression)))
       return failed_with(wire::mirror_cause::local_failure, "the records at offset " +
                                                                 std::to_string(head.base_offset) +
                                                                 " cannot be read here");
     return made;
   }
+  made.records = head.records;
   made.runs.push_back({head.base_offset, 0, head.records});
   made.bytes = batch.bytes;
   head.base_offset = 0;

@@ -52,8 +52,10 @@ struct returned_batch {
                                               std::int64_t expected) noexcept;
 /// Builds the batch to produce. Clears LogAppendTime, because Kafka rejects such a batch. With
 /// `renumber` the batch loses its gaps and its producer id, and markers and aborted batches yield
-/// no records. Errors: local_failure, if the records cannot be read.
-[[nodiscard]] call_result<returned_batch> batch_to_return(const target_batch& batch, bool renumber,
+/// no records. Records below `from` are left out. Errors: local_failure, if the records cannot be
+/// read.
+[[nodiscard]] call_result<returned_batch> batch_to_return(const target_batch& batch,
+                                                          std::int64_t from, bool renumber,
                                                           wire::kafka::expander& expander);
 /// Returns whether each record of `stored` equals the record of `sent` at its offset, if `sent`
 /// begins at `offset`. Ignores timestamps and compression, because the source may change both.

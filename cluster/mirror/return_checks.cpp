@@ -88,23 +88,26 @@ tl::unexpected<wire::mirror_error> other_records_from(const source_partition& at
                          std::to_string(offset) + " on, below its fork");
 }
 
-call_result<wire::mirror_topic> with_common_forks(wire::mirror_topic row,
-                                                  const std::vector<log_id>& logs, bool renumber,
-                                                  const return_destination& destination,
-                                                  source_cluster& source, target_cluster& target) {
+call_result<compared_row> with_common_forks(wire::mirror_topic row, const std::vector<log_id>& logs,
+                                            bool renumber, const return_destination& destination,
+                                            source_cluster& source, target_cluster& target) {
   if (fork_of_partition(row, 0).return_base >= 0 ||
       (!renumber && !validate_source_ends(row, destination)))
-    return row;
+    return compared_row{std::move(row)};
   const auto common = find_common_ends(source, target, destination.topic, {&row, logs});
   if (!common)
     return tl::unexpected{common.error()};
+  std::vector<source_offset> doubtful;
   for (std::uint32_t at = 0; at < std::min(logs.size(), row.partitions.size()); ++at) {
+    const auto& end = (*common)[at];
     auto& fork = row.partitions[at].fork;
-    if (!renumber && (*common)[at] < fork)
-      return other_records_from({row.name, at}, (*common)[at]);
-    fork = std::min({fork, (*common)[at], destination.ends[at]});
+    if (!renumber && end.offset < fork)
+      return other_records_from({row.name, at}, end.offset);
+    fork = std::min({fork, end.offset, destination.ends[at]});
+    if (end.doubtful_from)
+      doubtful.push_back({{row.name, at}, *end.doubtful_from});
   }
-  return row;
+  return compared_row{std::move(row), std::move(doubtful)};
 }
 
 return_scan::return_scan(const wire::mirror_topic& row, std::vector<log_id> logs, bool renumber)
@@ -206,9 +209,21 @@ call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& ask
     note(lowered.error(), true);
     return plan;
   }
-  if (lowered->partitions != row->partitions)
+  if (lowered->row.partitions != row->partitions)
     remark("the source has lost records that were copied here, and gets them back");
-  row = &*lowered;
+  row = &lowered->row;
+  if (const auto& all = lowered->doubtful; !all.empty())
+    plan.notes.push_back({"loss",
+                          {.detail = wire::mirror_text(
+                               "the source lacks values in " + partition_text(all.front().at) +
+                               " from offset " + std::to_string(all.front().offset) + " on" +
+                               (all.size() > 1 ? ", and in further partitions" : "") +
+                               ". Unless it has deleted their keys, save them with lnc export")},
+                          asked.renumber});
+  if (const auto told = target.update({.link = row->link, .asked = {row->name}});
+      told && !told->standings.empty() && told->standings.front().nodes_know &&
+      !told->standings.front().replicas_know)
+    remark("a node with a replica is down, and the return ends only when it is back or removed");
   if (const auto ends = validate_source_ends(*row, *destination); !ends && asked.renumber)
     remark(ends.error().detail + ". A group that has not read the source's own records resumes at "
                                  "them, and repeats the returned ones");
@@ -236,7 +251,7 @@ call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& ask
            (*done ? "" : "; the return checks the remaining ones before it sends any"));
   if (asked.renumber)
     remark("the committed records beyond the forks get new offsets, the offsets of groups are "
-           "translated, and the topic here is deleted and copied again");
+           "translated, and the topic here is deleted and copied again. Stop all producers first");
   if (destination->sets_times || scan.has_append_times())
     remark("the times of the returned records change, because of LogAppendTime");
   return plan;

@@ -31,10 +31,14 @@ struct return_destination {
 [[nodiscard]] tl::unexpected<wire::mirror_error> other_records_from(const source_partition& at,
                                                                     std::int64_t offset);
 
+struct compared_row {
+  wire::mirror_topic row{};
+  std::vector<source_offset> doubtful{}; ///< See common_end::doubtful_from.
+};
 /// Returns the row with each fork moved down to the end of the records that both sides have. A
 /// return with new offsets then also sends the copied records that the source has lost. A return
 /// that has begun keeps its forks. Errors: needs_renumber, if a fork would move without `renumber`.
-[[nodiscard]] call_result<wire::mirror_topic>
+[[nodiscard]] call_result<compared_row>
 with_common_forks(wire::mirror_topic row, const std::vector<log_id>& logs, bool renumber,
                   const return_destination& destination, source_cluster& source,
                   target_cluster& target);

@@ -112,7 +112,7 @@ call_result<std::uint64_t> return_job::begin() {
         with_common_forks(row_, logs_, row_.order.renumber, *destination, source_, target_);
     if (!lowered)
       return tl::unexpected{lowered.error()};
-    row_ = *std::move(lowered);
+    row_ = std::move(lowered->row);
     scan_ = {row_, logs_, row_.order.renumber};
     destination_ = *std::move(destination);
   }
@@ -151,9 +151,11 @@ call_result<std::uint64_t> return_job::send(const wire::mirror_standing& standin
       return tl::unexpected{lifted.error()};
     needs_resume_ = false;
   }
-  if (row_.step == wire::mirror_step::holding && !standing.replicas_know) {
+  // This also waits in `sending`, so that no writer is held for a node that is down.
+  if (!standing.replicas_know) {
     obstacle_ = {wire::mirror_cause::local_failure,
-                 "a node with a replica of " + row_.name + " has not confirmed that writers wait"};
+                 "a node with a replica of " + row_.name +
+                     " has not confirmed the return: see lnc cluster health"};
     return return_poll_ns;
   }
   if (goals_.empty())

@@ -108,7 +108,7 @@ call_result<> return_sender::fill(partition_state& one, const target_extent& goa
       return failed_with(wire::mirror_cause::needs_renumber,
                          partition_text(one.at) + " has " + std::string{why} + " at offset " +
                              std::to_string(one.next_read) + ", beyond its fork");
-    auto made = batch_to_return(each, renumber_, expander_);
+    auto made = batch_to_return(each, one.next_read, renumber_, expander_);
     if (!made)
       return tl::unexpected{made.error()};
     one.next_read = made->local_end;

@@ -27,7 +27,7 @@ constexpr std::uint64_t takeover_compare_ns = 1 * s_in_ns;
 struct compared_history {
   /// For each partition the source's leader epoch, and its end if that is below the fork.
   std::vector<std::pair<std::int32_t, std::int64_t>> signs{};
-  std::vector<std::int64_t> common_ends{};
+  std::vector<common_end> common_ends{};
 };
 
 } // namespace
@@ -165,8 +165,8 @@ std::uint64_t takeover_task::state::count_excess(const mirror_tables& tables,
       known = {std::move(now.signs), *std::move(common)};
   std::uint64_t count = 0;
   for (std::uint32_t at = 0; at < ends.size(); ++at) {
-    const auto common =
-        at < known.common_ends.size() ? known.common_ends[at] : fork_of_partition(row, at).fork;
+    const auto common = at < known.common_ends.size() ? known.common_ends[at].offset
+                                                      : fork_of_partition(row, at).fork;
     count += static_cast<std::uint64_t>(std::max(ends[at], common) - common);
   }
   return count;

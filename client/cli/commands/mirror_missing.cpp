@@ -23,15 +23,22 @@ class missing_printer {
     if (!list)
       return shared_.give_up(list.error());
     const auto count = list->topics.front().partition_count;
-    if (options_.partition && *options_.partition >= count)
-      return shared_.give_up(
-          trouble{exit_code::not_found, "topic '" + options_.topic + "' has no partition " +
-                                            std::to_string(*options_.partition)});
-    // A deleted topic has no partitions, and the cluster then says why it cannot answer.
-    for (std::uint32_t partition = 0; partition < std::max(count, 1U); ++partition)
-      if (partition == options_.partition.value_or(partition))
-        if (const auto printed = print_partition(partition); !printed)
-          return shared_.give_up(printed.error());
+    // The source may have more partitions than the copy, so the cluster's refusal ends the loop. A
+    // deleted topic has no partitions, and the cluster then says why it cannot answer.
+    for (auto partition = options_.partition.value_or(0); wants_more(); ++partition) {
+      const auto printed = print_partition(partition);
+      const bool is_absent =
+          !printed && partition >= std::max(count, 1U) &&
+          printed.error().sentence.find(" has no partition ") != std::string::npos;
+      if (is_absent && options_.partition)
+        return shared_.give_up(trouble{exit_code::not_found, "topic '" + options_.topic +
+                                                                 "' has no partition " +
+                                                                 std::to_string(partition)});
+      if (!printed && !is_absent)
+        return shared_.give_up(printed.error());
+      if (is_absent || options_.partition)
+        break;
+    }
     if (is_incomplete_)
       return exit_code::unavailable;
     if (printed_ == 0 && wants_more())

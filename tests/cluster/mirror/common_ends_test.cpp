@@ -75,7 +75,7 @@ struct compared_sides {
   counting_source far;
   near_side near;
 
-  std::vector<std::int64_t> common_ends(std::size_t fork, std::size_t partitions = 1) {
+  std::vector<common_end> common_ends(std::size_t fork, std::size_t partitions = 1) {
     auto row = near.row();
     row.state = wire::mirror_state::own;
     row.partitions.assign(partitions, {.fork = static_cast<std::int64_t>(fork)});
@@ -107,11 +107,12 @@ TEST_CASE("common ends: compaction on either side moves no fork") {
     compared_sides sides;
     sides.far.log = log_of(source, 1 + random() % 5);
     sides.near.log = log_of(copy, 1 + random() % 5);
-    REQUIRE(std::cmp_equal(sides.common_ends(copied.size()).at(0), copied.size()));
+    const auto end = sides.common_ends(copied.size()).at(0);
+    REQUIRE((std::cmp_equal(end.offset, copied.size()) && !end.doubtful_from));
   }
 }
 
-TEST_CASE("common ends: each value that a restored source has lost lies beyond the common end") {
+TEST_CASE("common ends: each value that a restored source has lost is returned or named") {
   for (unsigned seed = 0; seed < 600; ++seed) {
     CAPTURE(seed);
     std::mt19937 random{seed};
@@ -125,7 +126,8 @@ TEST_CASE("common ends: each value that a restored source has lost lies beyond t
     compared_sides sides;
     sides.far.log = log_of(source, 1 + random() % 5);
     sides.near.log = log_of(copy, 1 + random() % 5);
-    const auto end = static_cast<std::size_t>(sides.common_ends(copied.size()).at(0));
+    const auto found = sides.common_ends(copied.size()).at(0);
+    const auto end = static_cast<std::size_t>(found.doubtful_from.value_or(found.offset));
     for (auto offset = saved.size(); offset < end; ++offset) {
       CAPTURE(offset, end);
       REQUIRE((!copy[offset].is_kept || is_superseded(source, offset, copy[offset].key)));
@@ -135,16 +137,23 @@ TEST_CASE("common ends: each value that a restored source has lost lies beyond t
   }
 }
 
+TEST_CASE_METHOD(compared_sides, "common ends: an expired tombstone moves no fork") {
+  near.log = log_of({{"a", "old"}, {"b", "old"}}, 2);
+  far.log = log_of({{"a", "old"}, {"b", "old", false}, {"b", "", false}, {"c", "new"}}, 2);
+  const auto end = common_ends(2).at(0);
+  CHECK((end.offset == 2 && end.doubtful_from == 1));
+}
+
 TEST_CASE_METHOD(compared_sides, "common ends: the requests do not grow with the partitions") {
   std::mt19937 random{GENERATE(1U)};
   const auto saved = continued({}, 700, "saved", random, 1'000'000);
   near.log = log_of(continued(saved, 300, "lost", random, 1'000'000), 1);
   far.log = near.log;
-  CHECK(common_ends(1'000, 200) == std::vector<std::int64_t>(200, 1'000));
+  CHECK(std::ranges::count(common_ends(1'000, 200), 1'000, &common_end::offset) == 200);
   CHECK(std::exchange(far.requests, 0) == 1);
 
   far.log = log_of(continued(saved, 400, "instead", random, 1'000'000), 1);
-  CHECK(common_ends(1'000, 200) == std::vector<std::int64_t>(200, 700));
+  CHECK(std::ranges::count(common_ends(1'000, 200), 700, &common_end::offset) == 200);
   CHECK(far.requests <= 11);
 }
 

@@ -174,4 +174,17 @@ TEST_CASE("a wildcard that 0.5.0 has copied from a rule outlasts the upgrade", "
   CHECK_FALSE(may_read(rights.present, "ann", "a2"));
 }
 
+TEST_CASE_METHOD(linked_rights, "grant plan: names the wider ACL that 0.5.0 made of a group rule") {
+  auto wide = group_reader("ann");
+  wide.operation = wire::acl_operation::all;
+  at_source = shown_as_acls = {reader("a1"), wide};
+  cut_over("a1");
+  at_source = {reader("a1"),
+               rule_grant{"token:ann", static_cast<std::uint8_t>(right::group), "billing"}};
+  compares_rules = true;
+  const auto notes = round().notes;
+  REQUIRE(notes.size() == 1);
+  CHECK_THAT(notes[0].error.detail, Catch::Contains("lnc acl delete User:ann all group billing"));
+}
+
 } // namespace lance::cluster::mirror::grant_plan_test

@@ -60,17 +60,37 @@ TEST_CASE_METHOD(returning_sides, "return: each record gets its offset once") {
 }
 
 TEST_CASE_METHOD(returning_sides, "return: takes a batch that a leader with old tables stored") {
-  near.replicas_know = false;
+  near.unconfirmed = wire::mirror_step::holding;
   order_return();
   return_task task{"old", far, near};
   near.run(task, 5);
   REQUIRE(near.row().step == wire::mirror_step::holding);
   near.log.add(batch_with({"late"}, {.append_time = true}));
-  near.replicas_know = true;
+  near.unconfirmed = wire::mirror_step::none;
   near.run(task, 5);
   CHECK(far.log.values().back() == "late");
   CHECK_FALSE(head_of_target_batch(far.log.batches.back()).append_time);
   CHECK(near.row().state == wire::mirror_state::forwarding);
+}
+
+TEST_CASE_METHOD(returning_sides, "return: holds no writer while a node with a replica is down") {
+  near.unconfirmed = wire::mirror_step::sending;
+  order_return();
+  return_task task{"old", far, near};
+  near.run(task, 50);
+  CHECK(near.row().step == wire::mirror_step::sending);
+  near.run(task, 20);
+  CHECK(near.row().state == wire::mirror_state::own);
+  CHECK_THAT(near.row().error.detail, Catch::Contains("lnc cluster health"));
+}
+
+TEST_CASE("return: a batch loses the records below the offset at which the return reads") {
+  batch_log log;
+  log.add(batch_with({"deleted", "kept"}));
+  wire::kafka::expander expander;
+  const auto made = batch_to_return(log.batches.front(), 1, true, expander).value();
+  CHECK(values_in(made.bytes) == texts{"kept"});
+  CHECK((made.records == 1 && made.runs.at(0).local == 1));
 }
 
 TEST_CASE_METHOD(returning_sides, "return: sends nothing if a check fails") {

@@ -201,7 +201,7 @@ struct near_side final : target_cluster {
   group_table groups;
   texts wanted;
   std::size_t changes_sent = 0;
-  bool replicas_know = true;
+  wire::mirror_step unconfirmed = wire::mirror_step::saving; ///< A replica does not report it.
   std::uint64_t now_ns = 1 * s_in_ns;
 
   near_side() {
@@ -319,7 +319,8 @@ struct near_side final : target_cluster {
       assign_id("orders");
       log = {};
     }
-    return wire::mirror_updated{{}, {{"orders", row().revision, false, true, replicas_know}}};
+    return wire::mirror_updated{
+        {}, {{"orders", row().revision, false, true, row().step != unconfirmed}}};
   }
   std::vector<result<wire::mirror_log_state>>
   ask_logs(std::span<const wire::mirror_log_request>) override {

@@ -189,7 +189,7 @@ class Losses(Pair):
         os.rename(saved, node.data_dir)
         self.operate("failover")
 
-    def test_a_restored_source_gets_the_values_of_a_compacted_topic_back(self):
+    def test_a_return_names_the_values_that_a_restored_and_compacted_source_lacks(self):
         topic = keyed_topic.KeyedTopic(self.source.lance, self.name).create()
         topic.write([(b"a", b"saved")])
         self.fail_over_and_lose(lambda: topic.write([(b"b", b"lost"), (b"c", b"lost")]))
@@ -197,8 +197,29 @@ class Losses(Pair):
         topic = keyed_topic.KeyedTopic(self.source.lance, self.name)
         topic.write([(b"d", b"1"), (b"d", b"2"), (b"d", b"3")])
         topic.wait_clean()  # No offset of a lost record has a record at the source any more.
+        self.assertRegex(self.site.refused("mirror", "return", self.name, self.name, "--renumber", "--yes"),
+                         "lacks values in partition 0 .* from offset 1 on")
+        self.operate("return", "--renumber", "--force")
+        self.assertEqual(topic.table(), {b"a": b"saved", b"d": b"3"})
+
+    def test_a_restored_source_gets_the_values_of_a_compacted_topic_back(self):
+        topic = keyed_topic.KeyedTopic(self.source.lance, self.name).create()
+        self.fail_over_and_lose(lambda: topic.write([(b"b", b"lost"), (b"c", b"lost")]))
+        self.source.start()
+        topic = keyed_topic.KeyedTopic(self.source.lance, self.name)
+        topic.write([(b"d", b"1"), (b"d", b"2"), (b"e", b"1")])
+        topic.wait_clean()
         self.operate("return", "--renumber")
-        self.assertEqual(topic.table(), {b"a": b"saved", b"b": b"lost", b"c": b"lost", b"d": b"3"})
+        self.assertEqual(topic.table(), {b"b": b"lost", b"c": b"lost", b"d": b"2", b"e": b"1"})
+
+    def test_missing_prints_the_partitions_that_only_the_source_has(self):
+        self.fill()
+        self.follow()
+        self.operate("failover")
+        self.source.lnc("topic", "add-partitions", self.name, "2")
+        self.source.write(self.name, [b"further"], partition=2)
+        self.assertEqual([each[-1] for each in self.site.missing(self.name, self.name)], [b"further"])
+        self.site.lnc("mirror", "missing", self.name, self.name, "--partition", "3", code=3)
 
     def test_a_restored_source_of_the_same_length_needs_new_offsets(self):
         self.fill()
