@@ -8,6 +8,8 @@
 #include "actors/kafka/handlers.hpp"
 #include "actors/kafka/partition_set.hpp"
 #include "cluster/metadata/metadata.hpp"
+#include "runtime/formats.hpp"
+#include "runtime/released_formats.hpp"
 #include "wire/cluster_commands.hpp"
 
 namespace lance::actors::kafka {
@@ -188,7 +190,8 @@ std::vector<node_id> replicas_after_cancel(const wire::cluster_log& log) {
 task<outcome> move(request_context& host, const wire::cluster_log& log,
                    const std::optional<std::vector<std::int32_t>>& replicas, bool may_resize) {
   wire::move_replicas_request wanted{log.topic, log.partition, {}};
-  wanted.resize = replicas ? may_resize : !log.previous.empty();
+  wanted.resize = runtime::level_of(host.chosen().formats) >= runtime::partition_factor_level &&
+                  (replicas ? may_resize : !log.previous.empty());
   if (replicas) {
     if (!may_resize && replicas->size() != log.replicas.size())
       co_return outcome{error_code::invalid_replication_factor,

@@ -15,6 +15,7 @@
 #include "runtime/released_formats.hpp"
 #include "runtime/saved_text.hpp"
 #include "wire/cluster_commands.hpp"
+#include "wire/remote_settings.hpp"
 
 namespace lance::actors {
 
@@ -52,14 +53,16 @@ std::string missing_voters(const std::vector<wire::cluster_log>& logs) {
 std::string why_not_resized(const cluster::topology& places, const cluster::topic& topic,
                             const cluster::log_placement& placed,
                             const wire::move_replicas_request& asked) {
-  if (!asked.resize || !asked.lost.empty() || topic.id == cluster::default_topic_id)
+  const bool may_resize = places.formats() >= runtime::partition_factor_level;
+  // Below that level no client sets `resize`, because a controller of 0.5.0 rejects the member.
+  if ((may_resize && !asked.resize) || !asked.lost.empty() || topic.id == cluster::default_topic_id)
     return "the partition has a replication factor of " +
            std::to_string(cluster::replication_factor(topic, placed)) + ": name as many nodes";
   if (asked.replicas.size() < topic.policy.replicas && asked.replicas != placed.previous)
     return "the topic has a replication factor of " + std::to_string(topic.policy.replicas) +
            ": name as many nodes, or first lower it with lnc topic set " + topic.name +
            " --replicas " + std::to_string(asked.replicas.size());
-  if (places.formats() < runtime::partition_factor_level)
+  if (!may_resize)
     return "a reassignment can raise the replication factor only after lnc cluster upgrade "
            "--finish";
   return {};
@@ -196,9 +199,30 @@ void metadata_actor::admin_part::unfence(const control_request& request,
   actor_.unfence(to, *row, plan);
 }
 
+// Below the level of recovery, a partition returns from the bucket only as long as it has no empty
+// replica, which a drain would add.
+bool metadata_actor::admin_part::needs_bucket_without(node_id node) const {
+  const auto& tables = actor_.contents_;
+  if (tables.places.formats() >= runtime::recovery_level || actor_.options_.bucket == nullptr)
+    return false;
+  const auto is_up = [this](node_id each) { return health_.is_up(each); };
+  return std::ranges::any_of(tables.places.logs(), [&](const auto& each) {
+    const auto& placed = each.second;
+    const auto* topic = tables.topics.find(placed.topic);
+    return topic != nullptr && placed.on(node) && std::ranges::none_of(placed.replicas, is_up) &&
+           std::ranges::none_of(placed.leaving, is_up) &&
+           wire::remote_settings_of(topic->policy.settings, {}, actor_.options_.remote);
+  });
+}
+
 void metadata_actor::admin_part::drain(const reply_address& to,
                                        const wire::drain_node_request& asked) {
   const auto& places = actor_.contents_.places;
+  if (!asked.undo && needs_bucket_without(asked.node))
+    return actor_.refuse(to, errc::invalid_request,
+                         "the node is down, and has the last replica of a partition with records "
+                         "in the bucket. In an unfinished upgrade, a drain would lose them: start "
+                         "the node, if necessary with an empty data directory");
   auto planned = places.plan_drain(asked.node);
   if (planned && asked.undo)
     std::get<cluster::node_kept>(*planned).row.state = cluster::node_state::active;
@@ -355,8 +379,8 @@ void metadata_actor::admin_part::move(const reply_address& to,
   change(to, std::move(planned),
          asked.lost.empty() || may_lose_all
              ? "one of these nodes is not in the cluster"
-             : "one of these nodes is not in the cluster, or no replica would remain, which needs "
-               "lnc cluster upgrade --finish",
+             : "one of these nodes is not in the cluster, or no replica would remain. In an "
+               "unfinished upgrade, start the lost node with an empty data directory",
          [this, log = placed->log] {
            return wire::encode(health_.row_of(*actor_.contents_.places.find(log)));
          });

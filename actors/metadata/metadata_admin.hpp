@@ -44,6 +44,7 @@ class metadata_actor::admin_part {
   void describe(const control_request& request, const wire::describe_cluster_request& asked);
   void transfer(const reply_address& to, const wire::leadership_transfer& asked);
   void unfence(const control_request& request, const wire::describe_topic_request& asked);
+  [[nodiscard]] bool needs_bucket_without(node_id node) const;
   void drain(const reply_address& to, const wire::drain_node_request& asked);
   void add(const reply_address& to, const wire::add_node_request& asked);
   void remove(const reply_address& to, const wire::named_node& asked);

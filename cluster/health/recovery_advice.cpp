@@ -62,7 +62,8 @@ recovery_advice::recovery_advice(const health_facts& facts, const cluster_view& 
       awaited.insert(gone.begin(), gone.end());
       ++losses[logs == &facts.internal          ? "the newest offset commits and transactions"
                : has_records_without(log, gone) ? "the newest records"
-                                                : "all records outside a bucket"];
+               : may_lose_all_                  ? "all records outside a bucket"
+                                                : "all records"];
     }
   std::string loss;
   for (const auto& [what, count] : losses)

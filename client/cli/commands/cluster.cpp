@@ -20,6 +20,7 @@
 #include "client/cli/output/losses.hpp"
 #include "client/cli/output/waiting.hpp"
 #include "client/cli/servers/cluster_look.hpp"
+#include "runtime/formats.hpp"
 #include "runtime/released_formats.hpp"
 
 namespace lance::client::cli {
@@ -330,7 +331,6 @@ exit_code move(context& shared, const cluster_options& options) {
     request.replicas.emplace_back(node);
   for (const auto node : options.lost)
     request.lost.emplace_back(node);
-  request.resize = request.lost.empty();
   if (!wire::decode_move_replicas(as_bytes(wire::encode(request))))
     return shared.wrong_usage("cluster move: name 1 to 9 different nodes");
   if (wanted.topic == group_logs_name)
@@ -338,6 +338,11 @@ exit_code move(context& shared, const cluster_options& options) {
   if (!options.lost.empty())
     warn_of_loss(shared, "records of " + options.log + " that only node " +
                              node_list(request.lost) + " has");
+  const auto status = server.cluster_status();
+  if (!status && status.error().code != errc::not_authorized)
+    return shared.give_up(status.error());
+  request.resize =
+      request.lost.empty() && (!status || status->formats >= runtime::partition_factor_level);
   auto log = server.move_replicas(request);
   if (log && options.wait) {
     const auto at_first = spare_copies(*log);

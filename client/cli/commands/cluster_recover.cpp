@@ -17,6 +17,7 @@
 #include "client/cli/output/waiting.hpp"
 #include "cluster/health/judge.hpp"
 #include "cluster/health/wording.hpp"
+#include "runtime/formats.hpp"
 
 namespace lance::client::cli {
 
@@ -105,13 +106,14 @@ exit_code recover_groups(context& shared, admin& server, const wire::concerned_p
 }
 
 void warn_of_recovery(const context& shared, const recovery_plan& plan,
-                      const std::vector<node_id>& lost) {
+                      const std::vector<node_id>& lost, bool uses_bucket) {
   if (const auto kept = plan.moves.size() - plan.emptied; kept > 0)
     warn_of_loss(shared, "records of " + show_count(kept, "partition") + " that are only on " +
                              cluster::nodes_named(lost));
   if (plan.emptied > 0)
     warn_of_loss(shared, "all records of " + show_count(plan.emptied, "partition") +
-                             " without another replica, except those in a bucket");
+                             " without another replica" +
+                             (uses_bucket ? ", except those in a bucket" : ""));
 }
 
 exit_code recover_without(context& shared, const std::vector<node_id>& lost) {
@@ -120,7 +122,8 @@ exit_code recover_without(context& shared, const std::vector<node_id>& lost) {
   if (!cluster)
     return shared.give_up(cluster.error());
   const auto plan = plan_recovery(*std::move(cluster), lost);
-  warn_of_recovery(shared, plan, lost);
+  const auto status = server.cluster_status();
+  warn_of_recovery(shared, plan, lost, status && status->formats >= runtime::recovery_level);
   auto code = plan.waiting.empty() ? exit_code::done : exit_code::failed;
   std::vector<std::string> recovered;
   for (const auto& each : plan.moves) {

@@ -200,8 +200,11 @@ TEST_CASE("restore: tables, offsets and logs return, and the bucket is only read
 TEST_CASE("restore: a tee into a topic of the cluster starts again at its source's first record") {
   restore_scene here;
   here.upload({"a=1", "b=1"});
-  here.store_tables({encode(tee_entry{
-      tee_kept{{.id = 1, .topic = topic_id{1}, .cursor = {1, byte_offset{9999}, 5}, .to = "0"}}})});
+  here.store_tables({encode(tee_entry{tee_kept{{.id = 1,
+                                                .topic = topic_id{1},
+                                                .producer = 2,
+                                                .cursor = {1, byte_offset{9999}, 5},
+                                                .to = "orders"}}})});
   const auto made = here.restore().value();
   CHECK(made.report.rewound_tees == 1);
   std::vector<byte_offset> offsets;

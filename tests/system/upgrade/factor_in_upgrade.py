@@ -1,6 +1,6 @@
 """A move raises a partition's replication factor only after the upgrade is finished."""
 
-from tests.system.lib import harness
+from tests.system.lib import clusters, harness
 from tests.system.lib.waiting import wait_for
 from tests.system.upgrade import upgrade_feature
 
@@ -18,6 +18,12 @@ class PartitionFactor(upgrade_feature.GatedFeature):
     def raise_factor(self, expected: str) -> None:
         self.wait_text("", "topic", "create", TOPIC, "--partitions=2", "--replicas=1")
         self.wait_text(expected, "cluster", "move", f"{TOPIC}/0", "1,2,3", "--wait")
+        self.wait_text("", "topic", "delete", TOPIC, "--yes")
+
+    def check_replaced(self, node: clusters.Node) -> None:
+        """A move that keeps the factor works with a controller of either version."""
+        self.wait_text("", "topic", "create", TOPIC, "--replicas=1")
+        self.wait_text(f"replicas {node.number}", "cluster", "move", f"{TOPIC}/0", str(node.number))
         self.wait_text("", "topic", "delete", TOPIC, "--yes")
 
     def check_refused(self) -> None:

@@ -596,6 +596,34 @@ class Founders(clusters.Test):
 
 
 @unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")
+class LostReplica(clusters.Test):
+    def test_no_drain_keeps_a_partition_from_its_bucket(self):
+        tiering = remote_in_upgrade.TieringAtWork
+        if released_level() not in tiering.LEVELS:
+            self.skipTest("the released version has no tiered storage")
+        options = {"binary": released("lance"), "env": tiering.environment()}
+        self.cluster = self.enterContext(clusters.Cluster(each=lambda number: options))
+        wait_for(lambda: self.lnc("topic", "create", TOPIC, "--replicas=1", "--setting=remote.storage.enable=true",
+                                  "--setting=local.retention.ms=1000", "--setting=segment.ms=1000",
+                                  code=None).code, equals=0)
+        self.lnc("cluster", "move", f"{TOPIC}/0", "3", "--wait")
+        self.lnc("produce", "--topic", TOPIC, "--data", "uploaded")
+        wait_for(lambda: self.lnc("--json", "remote", "status", TOPIC).text,
+                 lambda text: '"local_first_record":1' in text, every=0.5)
+        for node in self.cluster:
+            end(node, kill=False)
+            node.binary = harness.program("lance")
+        self.cluster.start().wait_healthy()
+
+        self.cluster.kill([3])
+        wait_for(lambda: self.lnc("cluster", "health", code=None).text, lambda text: "offline: node 3" in text)
+        self.assertIn("empty data directory", self.lnc("cluster", "drain", "3", code=1).errors)
+        self.cluster.wipe(3)
+        self.cluster.start([3])
+        wait_for(lambda: self.lnc("consume", "--topic", TOPIC, code=None).text, equals="uploaded\n")
+
+
+@unittest.skipUnless(RELEASED, "LANCE_RELEASED names no directory with the released programs")
 class Lineage(harness.Test):
     """`lance new-cluster` and an adoption store no lineage before the finish. A later restore still
     recognizes both clusters in the prefix as related."""
