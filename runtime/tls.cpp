@@ -298,12 +298,18 @@ result<> load_pair(SSL_CTX* context, const Settings& from, const std::string& ta
   return {};
 }
 
-// A list of revoked certificates says who is out. One that is missing, or older than it should be,
-// says nothing against the others.
+// A list of revoked certificates says who is out. One that is missing, out of its time or for other
+// certificates says nothing against the others. A chain may end at a trusted intermediate, with
+// whose key OpenSSL then checks the root's list. A revocation in that list still counts.
 int judge_by_lists(int good, X509_STORE_CTX* chain) {
   const int verdict = X509_STORE_CTX_get_error(chain);
-  if (good == 1 ||
-      (verdict != X509_V_ERR_UNABLE_TO_GET_CRL && verdict != X509_V_ERR_CRL_HAS_EXPIRED))
+  const bool is_at_anchor =
+      X509_STORE_CTX_get_error_depth(chain) + 1 == sk_X509_num(X509_STORE_CTX_get0_chain(chain));
+  const bool says_nothing =
+      verdict == X509_V_ERR_UNABLE_TO_GET_CRL || verdict == X509_V_ERR_CRL_HAS_EXPIRED ||
+      verdict == X509_V_ERR_CRL_NOT_YET_VALID || verdict == X509_V_ERR_DIFFERENT_CRL_SCOPE ||
+      (verdict == X509_V_ERR_CRL_SIGNATURE_FAILURE && is_at_anchor);
+  if (good == 1 || !says_nothing)
     return good;
   X509_STORE_CTX_set_error(chain, X509_V_OK);
   return 1;

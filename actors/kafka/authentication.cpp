@@ -68,7 +68,7 @@ task<> session::authenticate_raw() {
 }
 
 // Clients give up after a failed login, and connect again after a closed connection. So a node
-// that cannot decide yet closes the connection.
+// closes the connection if it cannot decide yet, or if the user has too many connections.
 task<sasl_step> session::log_in(byte_view message) {
   auto step = host_.take_sasl_step(connection_, *mechanism_, message);
   while (step.outcome == sasl_outcome::wait) {
@@ -77,7 +77,7 @@ task<sasl_step> session::log_in(byte_view message) {
   }
   if (step.outcome != sasl_outcome::challenge)
     mechanism_.reset();
-  if (step.outcome == sasl_outcome::retry) {
+  if (step.outcome == sasl_outcome::retry || step.reason == login_failure::too_many_connections) {
     if (step.text.empty())
       step.text = "the cluster's users are being loaded; the client connects again";
     co_await end(step.text);

@@ -2,6 +2,7 @@
 // checked here topic by topic; every other request passes a request_guard.
 #include "actors/kafka/request_table.hpp"
 #include "actors/kafka/session.hpp"
+#include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/topic_ids.hpp"
 
 namespace lance::actors::kafka {
@@ -18,7 +19,8 @@ task<std::optional<std::vector<std::byte>>> session::respond() {
   const auto& row = *find_request(head_.key);
   const auto& needed = row.rights;
   const bool guarded = needed.cluster || needed.group || needed.topic || needed.transaction;
-  while (guarded && !rights().can_decide()) {
+  while (guarded && (!rights().can_decide() ||
+                     (rights().checks_acls() && is_change_by_stale_tables(host_.view(), head_)))) {
     if (connection_.now_ns() >= connection_.request_ns() + acls_wait_ns)
       co_await end("the cluster's ACLs are being loaded");
     co_await wait_until(connection_.now_ns() + 100 * ms_in_ns);

@@ -30,6 +30,18 @@ constexpr std::array keys_never_delayed{fetch_request::api.key,
                                         txn_offset_commit_request::api.key,
                                         end_txn_request::api.key};
 
+constexpr std::array keys_of_changes{create_topics_request::api.key,
+                                     delete_topics_request::api.key,
+                                     create_partitions_request::api.key,
+                                     alter_configs_request::api.key,
+                                     incremental_alter_configs_request::api.key,
+                                     create_acls_request::api.key,
+                                     delete_acls_request::api.key,
+                                     alter_client_quotas_request::api.key,
+                                     alter_user_scram_credentials_request::api.key,
+                                     elect_leaders_request::api.key,
+                                     alter_partition_reassignments_request::api.key};
+
 // A request that names topics may be long. It is not decoded, because no element is allowed here.
 bool lists_all_topics(const request_head& head, byte_view body) {
   if (head.key == metadata_request::api.key) {
@@ -58,6 +70,10 @@ bool all_leaders_known(const node_view& view) {
 }
 
 } // namespace
+
+bool is_change_by_stale_tables(const node_view& view, const request_head& head) {
+  return std::ranges::count(keys_of_changes, head.key) > 0 && view.tables != tables_status::current;
+}
 
 bool waits_for_link(const node_view& view, const request_head& head) {
   const bool names_leaders = head.key == metadata_request::api.key ||

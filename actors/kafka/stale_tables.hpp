@@ -27,6 +27,11 @@ enum class tables_verdict : std::uint8_t {
                                              const wire::kafka::request_head& head, byte_view body,
                                              std::uint64_t now_ns);
 
+/// Returns true for a request that changes the metadata, if the tables are not current. It would
+/// wait for the controller anyway, whose tables may have revoked the client's right.
+[[nodiscard]] bool is_change_by_stale_tables(const node_view& view,
+                                             const wire::kafka::request_head& head);
+
 /// Returns true if the response might lack leaders only because a flapping link has just ended.
 [[nodiscard]] bool waits_for_link(const node_view& view, const wire::kafka::request_head& head);
 

@@ -327,6 +327,7 @@ void metadata_actor::cluster_part::tick() {
     nodes_.take_table();
   state_.tell_nodes();
   state_.tick();
+  nodes_.note_cut_links(state_.relay().cut_links(actor_.clock_.steady_ns()));
   replicas_.limit_copies();
   if (journal_.complete()) {
     replicas_.follow_formats();

@@ -254,17 +254,34 @@ void metadata_actor::node_part::place_journal() {
   if (now.wanted.empty() || now == journal_members_)
     return;
   journal_members_ = std::move(now);
+  tell_journal_group();
+  if (journal_.complete())
+    actor_.place_groups();
+}
+
+void metadata_actor::node_part::note_cut_links(std::span<const std::pair<node_id, node_id>> links) {
+  std::set<node_id> ends;
+  for (const auto& [one, other] : links)
+    ends.insert({one, other});
+  if (std::exchange(cut_ends_, ends) != ends && !journal_members_.wanted.empty())
+    tell_journal_group();
+}
+
+void metadata_actor::node_part::tell_journal_group() {
   auto group = journal_group();
   auto policy = actor_.journal_policy();
   policy.replicated = has_others(group);
   actor_.send(actor_.routes_.storage[actor_.shard_of(meta_log)],
               open_log{std::move(policy), nullptr, 0, std::move(group)});
-  if (journal_.complete())
-    actor_.place_groups();
 }
 
+// The preferred leader reaches all nodes. One that it did not reach would keep revoked rights.
 group_policy metadata_actor::node_part::journal_group() const {
-  return {{notes_->founders, {}}, journal_members_.wanted, journal_members_.mute, ack_mode::l2};
+  auto wanted = journal_members_.wanted;
+  std::ranges::stable_partition(
+      std::span{wanted}.first(std::min(wanted.size(), journal_members_.leaders)),
+      [this](node_id node) { return !cut_ends_.contains(node); });
+  return {{notes_->founders, {}}, std::move(wanted), journal_members_.mute, ack_mode::l2};
 }
 
 // -- formats ---------------------------------------------------------------------------------

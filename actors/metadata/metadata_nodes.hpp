@@ -5,7 +5,10 @@
 
 #include <map>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/messages/compaction_messages.hpp"
@@ -54,6 +57,8 @@ class metadata_actor::node_part {
   /// Which nodes have replicas of `__meta` and of the logs of consumer groups follows from the
   /// table, and from what draining nodes still have.
   void place_journal();
+  /// These pairs of running nodes do not reach each other, so another node should lead `__meta`.
+  void note_cut_links(std::span<const std::pair<node_id, node_id>> links);
   void removed(node_id node) { greeted_.removed(node, connected(node)); }
   /// The operator hears why there is no cluster yet.
   void report_search() const;
@@ -101,6 +106,7 @@ class metadata_actor::node_part {
   [[nodiscard]] bool save(const cluster::cluster_notes& found);
   void set_shared(const cluster::cluster_notes& notes);
   void note_nodes();
+  void tell_journal_group();
   void take_formats();
   [[nodiscard]] std::uint32_t founding_formats() const;
   [[nodiscard]] bool is_new_cluster() const;
@@ -117,6 +123,7 @@ class metadata_actor::node_part {
   cluster::election_watch elections_;
   std::map<std::uint16_t, wire::impairment> verdicts_; ///< The key is the shard.
   cluster::journal_members journal_members_;
+  std::set<node_id> cut_ends_;
   std::vector<node_id> told_removed_;             ///< to the directory of peers
   bool reported_unnamed_peers_ = false;           ///< the log has it
   bool reported_upgrade_ = false;                 ///< the same

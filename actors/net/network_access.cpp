@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "actors/clients/client_table.hpp"
+#include "actors/messages/internal_logs.hpp"
 #include "actors/messages/replies.hpp"
 #include "actors/messages/requests.hpp"
 #include "actors/net/network_actor.hpp"
@@ -327,6 +328,15 @@ bool network_actor::admit(connection& from, const client_frame& frame, byte_view
   if (guarded && !what->asks.audited)
     return true;
   const auto& current = book();
+  // A change would wait for the controller anyway, whose tables may have revoked the right.
+  if (!guarded && current.enabled && what != nullptr && what->asks.audited &&
+      what->node == served_by::meta_leader && !from.client.current_caller().node &&
+      topics_.lease().status(now_ns_) != tables_status::current &&
+      topics_.lease().granted != tables_status::incomplete) {
+    if (!keep_unjudged(from, frame, payload))
+      from.refuse(refusal_text(errc::forward_failed, meta_log.value));
+    return false;
+  }
   checked_right checked;
   const auto judged =
       judge_request(current, from.client.current_caller(), code, payload, names_, checked);

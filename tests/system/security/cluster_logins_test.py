@@ -2,8 +2,12 @@
 
     cluster_logins_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import concurrent.futures
+import contextlib
 import pathlib
 
+from tests.fault import proxy
+from tests.kafka import raw_line
 from tests.system.lib import clusters, harness, lwp
 from tests.system.lib.waiting import wait_for
 from tests.system.security.auth_test import Access, authenticate
@@ -19,8 +23,8 @@ class Logins(clusters.Test):
         (self.root / name).write_text(secret)
         return "--token-file", self.root / name
 
-    def start(self, more):
-        self.cluster = clusters.Cluster(more=more)
+    def start(self, more, **options):
+        self.cluster = clusters.Cluster(more=more, **options)
         self.addCleanup(self.cluster.kill)
         self.cluster.start()
 
@@ -52,6 +56,52 @@ class Logins(clusters.Test):
             node.launch()
             self.assertFalse(wait_for(verdict, every=0.001)[0])
             node.wait_ready()
+
+    def start_with_proxy(self):
+        """Returns the proxy, the controller, and the two other nodes."""
+        between = proxy.Proxy()
+        self.start(self.access.config(False, segments=clusters.SMALL_NODES), way=between.way)
+        self.lnc(*self.admin, "acl", "allow", "User:admin", "all", "*", "--cluster")
+        self.lnc(*self.admin, "acl", "allow", "User:ann", "all", "*", "--cluster")
+        self.secret = self.new_user("ann")
+        self.ann = self.token_flags("ann", self.secret)
+        self.cluster.barrier()
+        controller = self.cluster.wait_leader(clusters.META)
+        return between, controller, *(node for node in self.cluster if node is not controller)
+
+    def revoke_at(self, node):
+        wait_for(lambda: node.lnc(*self.admin, "token", "revoke", "ann", "--cluster").code, lambda code: code != 5)
+
+    def test_a_revocation_reaches_a_node_whose_link_to_the_controller_is_cut(self):
+        between, controller, cut, third = self.start_with_proxy()
+        between.line(controller.number, cut.number).down()
+        self.revoke_at(third)
+        wait_for(lambda: cut.lnc(*self.ann, "topic", "list").code, equals=4, every=0.5)
+
+    def test_a_node_that_rejoins_carries_out_no_change_of_a_revoked_user(self):
+        between, controller, isolated, third = self.start_with_proxy()
+        line = self.enterContext(contextlib.closing(raw_line.Line(isolated.client_address)))
+        line.log_in("ann", self.secret)
+        for node in (controller, third):
+            between.line(node.number, isolated.number).down()
+        self.revoke_at(controller)
+        wait_for(lambda: isolated.lnc(*self.admin, "--timeout", "1s", "topic", "list").code, equals=5)
+        with concurrent.futures.ThreadPoolExecutor() as pool, lwp.Client(isolated.client_address) as client:
+            self.assertTrue(authenticate(client, self.secret)[0])
+            pool.submit(client.create, "revoked")
+            pool.submit(line.create_acls, [raw_line.acl("revoked", "All", raw_line.TOPIC, "*")])
+            isolated.lnc(*self.admin, "--timeout", "1s", "topic", "list")  # The requests arrive meanwhile.
+            between.heal()
+            pool.shutdown()
+        for listed in ("topic", "acl"):
+            self.assertNotIn("revoked", self.lnc(*self.admin, listed, "list").text)
+
+    def test_a_kafka_client_above_its_quota_of_connections_is_disconnected(self):
+        secret = self.access.token("ann")
+        with harness.Broker(config=self.access.config(False, "[quota]\nconnections = 1\n")) as node:
+            first, second = (self.enterContext(contextlib.closing(raw_line.Line(node.address()))) for _ in range(2))
+            first.log_in("ann", secret)
+            self.assertRaises(ConnectionError, second.log_in, "ann", secret)
 
     def test_a_removed_user_does_not_continue_as_anonymous(self):
         keys = 'authorizer = "kafka"\nsuper_users = "User:admin"\n'

@@ -455,6 +455,33 @@ class Chosen(harness.Test):
         self.assertEqual(self.spoken(broker, ssl.TLSVersion.TLSv1_2, "ECDHE-ECDSA-AES128-GCM-SHA256"),
                          "SSLV3_ALERT_HANDSHAKE_FAILURE")
 
+    def test_a_list_of_the_root_locks_out_no_certificate_of_a_trusted_intermediate(self):
+        def openssl(*words):
+            done = harness.run("openssl", *words, cwd=self.root)
+            self.assertEqual(done.code, 0, done)
+            return done.text
+
+        def connects_with_list():
+            with open(self.made.path("trust.pem"), "w", encoding="ascii") as file:
+                file.write(openssl("x509", "-in", "ca.crt") + openssl("x509", "-in", "mid.crt") +
+                           openssl(*by_root, "-gencrl", "-crldays", "7"))
+            broker = self.broker(f'ca = "{self.made.path("trust.pem")}"\nrequire_client_cert = true\n')
+            code = broker.lnc("--tls-ca", "ca.crt", "--tls-cert", "client.crt", "--tls-key", "client.key",
+                              "topic", "list", cwd=self.root).code
+            broker.kill()
+            return code == 0
+
+        openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=mid", "-CA", "ca.crt",
+                "-CAkey", "ca.key", "-keyout", "mid.key", "-out", "mid.crt")
+        self.made.make("client", "mid")
+        for name, text in (("index", ""), ("ca.cnf", "[ca]\ndefault_ca=d\n[d]\ndatabase=index\ndefault_md=sha256\n")):
+            with open(self.made.path(name), "w", encoding="ascii") as file:
+                file.write(text)
+        by_root = ("ca", "-config", "ca.cnf", "-cert", "ca.crt", "-keyfile", "ca.key")
+        self.assertTrue(connects_with_list())
+        openssl(*by_root, "-revoke", "mid.crt")
+        self.assertFalse(connects_with_list())
+
     def test_without_a_word_all_suites_have_forward_secrecy_and_authenticate(self):
         broker = self.broker("")
         for suite in ("ECDHE-ECDSA-AES256-SHA384", "ECDHE-ECDSA-AES128-SHA"):
