@@ -77,6 +77,13 @@ class Volumes(Engine):
                 output = self.shell(f"docker exec {node} lnc {command}; docker rm -f {node} >&2")
             self.assertEqual(output, "kept\n")
 
+    def test_a_volume_keeps_its_records_at_another_mount_path(self):
+        for number, mounts in enumerate((("/var/lib/kafka/data", "/var/lib/lance"), ("/bitnami", "/var/lib/kafka/data"))):
+            for mount, command in zip(mounts, ("produce -t a --data kept", "consume -t a"), strict=True):
+                node = self.start(f"-v data-{number}:{mount}")
+                output = self.shell(f"docker exec {node} lnc {command}; docker rm -f {node} >&2")
+            self.assertEqual(output, "kept\n")
+
     def test_a_volume_that_is_added_later_hides_no_records(self):
         first = self.start("")
         self.shell(f"docker exec {first} lnc produce -t a --data kept; docker stop {first}")

@@ -18,6 +18,8 @@ LNC = """#!/bin/sh
 echo "$*" >>"$SERVICE_ACCOUNT_DIR/commands"
 case "$*" in
 *"cluster nodes") printf '{"id": %s, "state": "active", "version": "2.0.0"}\\n' 0 1 2 ;;
+*"remote status") grep -q -e "${LOSES_BUCKET:-nothing}" "$SERVICE_ACCOUNT_DIR/commands" && is=missing
+  printf '{"nodes": [{"node": %s, "report": {"standing": "'${is:-owner}'"}}]}\n' 0 1 2 ;;
 *"${REFUSED:-nothing}"*) echo "no: the reason of the cluster"; exit 1 ;;
 esac
 """
@@ -102,6 +104,12 @@ class Jobs(harness.Test):
         self.assertIn("--finish", self.job("update", FINISH_UPGRADE="2.0.0"))
         self.assertEqual(self.replaced, ["lance-2", "lance-1", "lance-0"])
 
+    def test_an_update_stops_at_a_node_that_has_lost_the_bucket_unless_it_is_repeated(self):
+        self.job("update", "node 2 owns the bucket again", LOSES_BUCKET="--stop 2")
+        self.assertEqual(self.replaced, ["lance-2"])
+        self.job("update", LOSES_BUCKET="--stop 2")
+        self.assertEqual(len(self.replaced), 3)
+
     def test_an_update_takes_no_second_pod(self):
         self.objects["lance-0"], self.stranded = pod("lance-0", "old", ready=False), ["lance-0"]
         self.job("update", "lance-0 is not ready: Pending")
@@ -146,6 +154,11 @@ class Jobs(harness.Test):
         values = {"TLS": "off", "ALLOW_FEWER_REPLICAS": "false"}
         self.job("prepare", NODES="4", **values)
         self.job("prepare", "kubectl delete pvc --namespace shop data-lance-4\n", NODES="5", **values)
+
+        for name in ("lance-0", "lance-1", "lance-2", "data-lance-0"):
+            del self.objects[name]
+        self.job("prepare", NODES="3", **values)
+        self.job("prepare", "shop data-lance-1 data-lance-2 data-lance-3 data-lance-4\n", NODES="1", **values)
 
     def test_secrets_are_made_once_and_a_new_name_changes_only_the_certificate(self):
         names = {"TLS_SECRET": "tls", "CA_SECRET": "ca", "ADMIN_SECRET": "admin", "USER_SECRETS": "a b"}

@@ -21,7 +21,11 @@
 {{- $sources = append $sources (dict "configMap" (dict "name" (printf "%s-resources" $name))) -}}
 {{- $args = list "/etc/lance-client/resources.toml" -}}
 {{- with $.Values.apply.prune }}{{ $args = concat $args (list "--prune" (join "," .)) }}{{ end -}}
-{{- if $.Values.apply.allowDeletion }}{{ $args = append $args "--yes" }}{{ end }}
+{{- /* --reuse-values drops the values of a failed revision, although its Job may have applied them. */ -}}
+{{- $previous := lookup "v1" "Secret" $.Release.Namespace (printf "sh.helm.release.v1.%s.v%d" $.Release.Name (sub $.Release.Revision 1)) -}}
+{{- $applied := lookup "v1" "ConfigMap" $.Release.Namespace (printf "%s-resources" $name) | dig "data" "resources.toml" "" -}}
+{{- $is_doubtful := and (eq (dig "metadata" "labels" "status" "" $previous) "failed") (ne (trim $applied) (trim .)) -}}
+{{- if and $.Values.apply.allowDeletion (not $is_doubtful) }}{{ $args = append $args "--yes" }}{{ end }}
 ---
 apiVersion: v1
 kind: ConfigMap
