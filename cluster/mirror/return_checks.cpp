@@ -220,9 +220,9 @@ call_result<wire::mirror_survey> plan_return(const wire::ask_mirror_request& ask
                                (all.size() > 1 ? ", and in further partitions" : "") +
                                ". Unless it has deleted their keys, save them with lnc export")},
                           asked.renumber});
-  if (const auto told = target.update({.link = row->link, .asked = {row->name}});
-      told && !told->standings.empty() && told->standings.front().nodes_know &&
-      !told->standings.front().replicas_know)
+  if (const auto response = target.update({.link = row->link, .asked = {row->name}});
+      response && !response->standings.empty() && response->standings.front().nodes_know &&
+      !response->standings.front().replicas_know)
     remark("a node with a replica is down, and the return ends only when it is back or removed");
   if (const auto ends = validate_source_ends(*row, *destination); !ends && asked.renumber)
     remark(ends.error().detail + ". A group that has not read the source's own records resumes at "

@@ -274,9 +274,8 @@ class Lost(Copies):
         self.lnc(*self.go_on, "--wait")
         self.cluster.start([self.gone])
         node = self.cluster[self.gone]
-        # Before it was opened, or after: the node may not have read of it yet.
         self.assertTrue(harness.wait_until(
-            lambda: glob.glob(os.path.join(node.data_dir, "quarantine", "*", "*.lnc"))))
+            lambda: glob.glob(os.path.join(node.data_dir, "quarantine", "**", "*.lnc"), recursive=True)))
         self.assertEqual(node.lnc("consume", "--topic", "pair").text, self.text)
 
 

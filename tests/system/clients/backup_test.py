@@ -360,7 +360,7 @@ class OneNode(Test):
             self.lnc(self.server, "produce", "--topic", topic, "--partition", partition, "--data", "x")
             self.lnc(self.server, "topic", "set", topic, "--max-age", "1s")
             wait_for(lambda topic=topic: self.lnc(self.server, "--json", "topic", "describe", topic).json_lines(),
-                     lambda told: told[0]["partitions"][-1]["start"] > 0, every=0.2)
+                     lambda rows: rows[0]["partitions"][-1]["start"] > 0, every=0.2)
         outcome = self.lnc(self.server, "--json", "backup", self.directory, "--strict", code=INCOMPLETE)
         self.assertCountEqual([(gap["topic"], gap["partition"], gap["records"])
                                for gap in outcome.json_lines()[-1]["passed_over"]],

@@ -32,8 +32,8 @@ class Logins(clusters.Test):
         return self.lnc(*self.admin, "token", "create", name, "--cluster").text.strip()
 
     def problems(self):
-        told = harness.lnc(*self.admin, "--json", "cluster", "health", server=self.cluster[1].server)
-        return {each["kind"]: each for line in told.json_lines() for each in line["problems"]}
+        outcome = harness.lnc(*self.admin, "--json", "cluster", "health", server=self.cluster[1].server)
+        return {each["kind"]: each for line in outcome.json_lines() for each in line["problems"]}
 
     def test_a_returning_node_accepts_no_token_that_was_revoked_meanwhile(self):
         self.start(self.access.config(False, segments=clusters.SMALL_NODES))
