@@ -332,7 +332,8 @@ void http_loop::route(connection& from) {
     return options_.site->serve(std::move(asked), from.peer, await_answer(from));
   if (pace != http_pace::slow)
     return reply(from, answer(asked, from.peer));
-  auto job = [this, asked = std::move(asked), peer = from.peer, done = await_answer(from)] {
+  const auto done = await_answer(from);
+  auto job = [this, asked = std::move(asked), peer = from.peer, done] {
     done(std::make_shared<const http_answer>(answer(asked, peer)), 0);
   };
   if (!workers_.submit(std::move(job), from.number))

@@ -208,10 +208,10 @@ call_result<> search_together(source_cluster& source, const source_topic& there,
     }
     if (probes.empty())
       return {};
-    const auto taken = visit_source_batches(source, there, std::move(probes),
-                                            [&](std::uint32_t partition, const auto& batches) {
-                                              return logs.at(partition).take_probe(batches);
-                                            });
+    auto taken = visit_source_batches(source, there, std::move(probes),
+                                      [&](std::uint32_t partition, const auto& batches) {
+                                        return logs.at(partition).take_probe(batches);
+                                      });
     if (!taken)
       return taken;
   }

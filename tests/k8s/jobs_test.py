@@ -20,6 +20,7 @@ case "$*" in
 *"cluster nodes") printf '{"id": %s, "state": "active", "version": "2.0.0"}\\n' 0 1 2 ;;
 *"remote status") grep -q -e "${LOSES_BUCKET:-nothing}" "$SERVICE_ACCOUNT_DIR/commands" && is=missing
   printf '{"nodes": [{"node": %s, "report": {"standing": "'${is:-owner}'"}}]}\n' 0 1 2 ;;
+*"cluster status") echo '{"cluster": {"uuid": "'${SPLIT:+$$}'1"}}' ;;
 *"${REFUSED:-nothing}"*) echo "no: the reason of the cluster"; exit 1 ;;
 esac
 """
@@ -109,6 +110,9 @@ class Jobs(harness.Test):
         self.assertEqual(self.replaced, ["lance-2"])
         self.job("update", LOSES_BUCKET="--stop 2")
         self.assertEqual(len(self.replaced), 3)
+
+    def test_an_update_fails_if_the_pods_belong_to_different_clusters(self):
+        self.job("update", "different clusters", SPLIT="yes")
 
     def test_an_update_takes_no_second_pod(self):
         self.objects["lance-0"], self.stranded = pod("lance-0", "old", ready=False), ["lance-0"]

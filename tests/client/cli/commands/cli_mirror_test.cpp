@@ -58,6 +58,8 @@ struct mirror_script {
       to.reply(command::topic_response, wire::encode(list));
     } else if (asked.command() != command::ask_mirror) {
       to.refuse("Invalid client command");
+    } else if (wire::decode_ask_mirror(asked.payload).value().partition > 0) {
+      to.refuse("INVALID_REQUEST: link old has no partition 1 of orders");
     } else if (pages.empty()) {
       to.reply(command::topic_response, wire::encode(survey));
     } else {
