@@ -345,7 +345,7 @@ TEST_CASE("changes are asked for as they were typed") {
   CHECK(there.lnc({"cluster", "move", "orders/0", "2,3"}).out ==
         "orders/0: leader 1, replicas 2,3\n");
   CHECK(there.asked() == R"({"partition":0,"replicas":[2,3],"topic":"orders"})");
-  there.formats = 6; // An older controller would reject the further member.
+  there.formats = there.newest = 6; // An older controller would reject the further member.
   (void)there.lnc({"cluster", "move", "orders/0", "2,3"});
   CHECK(there.asked() == R"({"partition":0,"replicas":[2,3],"resize":true,"topic":"orders"})");
   (void)there.lnc({"cluster", "move", "orders/0", "03", "--lost", "01,02"}); // nothing is octal
