@@ -263,6 +263,10 @@ void metadata_actor::node_part::note_cut_links(std::span<const std::pair<node_id
   std::set<node_id> ends;
   for (const auto& [one, other] : links)
     ends.insert({one, other});
+  // A node of an older version would hand the leadership back at once.
+  for (const auto node : journal_members_.wanted)
+    if (!links.empty() && formats_of(node) < runtime::recovery_level)
+      ends.insert(node);
   if (std::exchange(cut_ends_, ends) != ends && !journal_members_.wanted.empty())
     tell_journal_group();
 }
