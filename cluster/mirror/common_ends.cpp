@@ -12,7 +12,7 @@
 #include <unordered_set>
 #include <utility>
 
-#include "cluster/mirror/return_reading.hpp"
+#include "cluster/mirror/return_batches.hpp"
 
 namespace lance::cluster::mirror {
 
@@ -33,10 +33,6 @@ struct digest_window {
   std::vector<record_digest> records{};
   std::int64_t end = std::numeric_limits<std::int64_t>::max();
 };
-
-std::size_t digest_of(const std::optional<byte_view>& bytes) noexcept {
-  return bytes ? std::hash<std::string_view>{}(as_text(*bytes)) : 0;
-}
 
 class log_comparison {
  public:
@@ -138,22 +134,20 @@ class log_comparison {
     const auto head = read_batch_head(batch.data());
     if (head.is_blank() || (head.control && head.producer < 0))
       return;
-    const auto records =
-        expander_->expand(head.compression, batch.subspan(batch_head_bytes), expanded_bytes_max);
-    if (head.control || !records) {
-      window.records.push_back({head.last_offset(), static_cast<std::size_t>(head.producer)});
+    const auto before = window.records.size();
+    const auto add = [&](const record& each) {
+      if (each.offset < from)
+        return;
+      const auto key = each.key ? std::optional{std::hash<std::string_view>{}(as_text(*each.key))}
+                                : std::nullopt;
+      window.records.push_back({each.offset,
+                                record_hash(each) + static_cast<std::size_t>(each.timestamp), key,
+                                each.key && each.value && !aborted});
+    };
+    if (!head.control && visit_records(head, batch, *expander_, add))
       return;
-    }
-    record_reader reader{head, *records};
-    while (const auto each = reader.next()) {
-      if (each->offset < from)
-        continue;
-      const auto key = digest_of(each->key);
-      const auto time = static_cast<std::size_t>(each->timestamp);
-      window.records.push_back({each->offset, (key * 31 + digest_of(each->value)) * 31 + time,
-                                each->key ? std::optional{key} : std::nullopt,
-                                each->key && each->value && !aborted});
-    }
+    window.records.resize(before);
+    window.records.push_back({head.last_offset(), static_cast<std::size_t>(head.producer)});
   }
 
   digest_window window_of(const std::vector<fetched_batch>& batches, std::int64_t from) {

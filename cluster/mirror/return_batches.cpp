@@ -17,22 +17,7 @@ void return_add_run(std::vector<offset_run>& runs, const offset_run& run) {
     runs.push_back(run);
 }
 
-// Returns false if the records cannot be decoded, or do not match the batch header.
-template <class Visitor>
-bool visit_records(const wire::kafka::batch_head& head, byte_view batch,
-                   wire::kafka::expander& expander, Visitor visit) {
-  using namespace wire::kafka;
-  if (head.compression > codec::zstd)
-    return false;
-  const auto records =
-      expander.expand(head.compression, batch.subspan(batch_head_bytes), expanded_bytes_max);
-  if (!records)
-    return false;
-  record_reader reader{head, *records};
-  while (const auto each = reader.next())
-    visit(*each);
-  return reader.whole();
-}
+} // namespace
 
 std::size_t record_hash(const wire::kafka::record& record) {
   constexpr std::size_t odd_factor = 0x9e37'79b9'7f4a'7c15U;
@@ -41,8 +26,6 @@ std::size_t record_hash(const wire::kafka::record& record) {
     hash = hash * odd_factor + (part ? std::hash<std::string_view>{}(as_text(*part)) : 1);
   return hash;
 }
-
-} // namespace
 
 void offset_translation::add(const offset_run& run) {
   return_add_run(runs_, run);

@@ -12,6 +12,26 @@
 
 namespace lance::cluster::mirror {
 
+/// Returns false if the records cannot be decoded, or do not match the batch header.
+template <class Visitor>
+bool visit_records(const wire::kafka::batch_head& head, byte_view batch,
+                   wire::kafka::expander& expander, Visitor visit) {
+  if (head.compression > wire::kafka::codec::zstd)
+    return false;
+  const auto records =
+      expander.expand(head.compression, batch.subspan(wire::kafka::batch_head_bytes),
+                      wire::kafka::expanded_bytes_max);
+  if (!records)
+    return false;
+  wire::kafka::record_reader reader{head, *records};
+  while (const auto each = reader.next())
+    visit(*each);
+  return reader.whole();
+}
+
+/// Returns a hash of the key, the value and the headers.
+[[nodiscard]] std::size_t record_hash(const wire::kafka::record& record);
+
 /// A range of records with consecutive offsets both here and at the source.
 struct offset_run {
   std::int64_t local = 0;
