@@ -24,20 +24,35 @@ bool may_lose_vote(const placement_facts& facts, node_id node) {
          static_cast<std::size_t>(connected) > (voters.size() - 1) / 2;
 }
 
+bool is_ready(const placement_facts& facts, node_id node) {
+  return facts.connected(node) && facts.caught_up(node);
+}
+
+// An internal log goes from one voter to three, because a majority of two needs both. So the second
+// voter waits until a third is ready. It is the learner that was added first: a node that has just
+// joined is the most likely to fail, and the log must not depend on it between the two steps.
+std::optional<node_id> second_voter(const placement_facts& facts) {
+  std::optional<node_id> first;
+  for (const auto& each : facts.followers) {
+    if (!names(facts.wanted, each.node) || names(facts.mute, each.node) ||
+        !is_ready(facts, each.node))
+      continue;
+    if (first)
+      return first;
+    first = each.node;
+  }
+  return std::nullopt;
+}
+
 std::optional<member_step> next_replica_step(const placement_facts& facts) {
   const auto& members = facts.members;
-  const auto ready = [&](node_id node) { return facts.connected(node) && facts.caught_up(node); };
-  // An internal log goes from one vote to three: with two, both would be needed.
-  const bool in_pairs = facts.internal_log && members.voters.size() == 1 &&
-                        facts.wanted.size() - facts.mute.size() > 2;
-  const auto pair_is_ready = [&] {
-    return std::ranges::count_if(members.learners, [&](node_id node) {
-             return !names(facts.mute, node) && ready(node);
-           }) > 1;
+  const bool grows_to_three = facts.internal_log && members.voters.size() == 1 &&
+                              facts.wanted.size() - facts.mute.size() > 2;
+  const auto may_vote = [&](node_id node) {
+    return grows_to_three ? node == second_voter(facts) : is_ready(facts, node);
   };
-  const auto step = cluster::next_member_step(
-      members, facts.wanted, facts.self,
-      [&](node_id node) { return ready(node) && (!in_pairs || pair_is_ready()); }, facts.mute);
+  const auto step =
+      cluster::next_member_step(members, facts.wanted, facts.self, may_vote, facts.mute);
   if (step && (step->step != membership_step::remove || may_lose_vote(facts, step->node)))
     return step;
   for (const auto node : facts.mute)
@@ -58,8 +73,8 @@ placement_step step_while_waiting(const placement_facts& facts) {
     return facts.members.has(node) || facts.takes_replica(node);
   });
   const auto step = cluster::next_member_step(
-      facts.members, served, facts.self,
-      [&](node_id node) { return facts.connected(node) && facts.caught_up(node); }, facts.mute);
+      facts.members, served, facts.self, [&](node_id node) { return is_ready(facts, node); },
+      facts.mute);
   return step && step->step != membership_step::remove ? placement_step{*step} : placement_step{};
 }
 

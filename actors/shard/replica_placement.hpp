@@ -16,11 +16,11 @@
 namespace lance::actors {
 
 struct placement_facts {
-  const cluster::membership& members; ///< as the newest batch of the log has them
-  const std::vector<cluster::follower_view>& followers;
-  const std::vector<node_id>& wanted; ///< replicas, the preferred leader first
-  const std::vector<node_id>& mute;   ///< those of them that are not to vote
-  node_id self;                       ///< leads
+  const cluster::membership& members;                   ///< as the newest batch of the log has them
+  const std::vector<cluster::follower_view>& followers; ///< in the order in which they were added
+  const std::vector<node_id>& wanted;                   ///< replicas, the preferred leader first
+  const std::vector<node_id>& mute;                     ///< those of them that are not to vote
+  node_id self;                                         ///< leads
   bool internal_log = false;
   std::function<bool(node_id)> connected;
   std::function<bool(node_id)> caught_up; ///< has nearly all of the log

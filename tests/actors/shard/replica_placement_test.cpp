@@ -102,6 +102,14 @@ TEST_CASE("an internal log goes from one voter to three, not to two") {
   CHECK(log.next() == change(membership_step::promote, n2));
 }
 
+TEST_CASE("an internal log never depends on the vote of the node that joined last") {
+  // Node 2 has returned with a new disk, so the leader has added it after node 3.
+  placed_log log{.members = {{n1}, {n3, n2}}, .wanted = {n1, n2, n3}, .internal_log = true};
+  CHECK(log.next() == change(membership_step::promote, n3));
+  log.members = {{n1, n3}, {n2}};
+  CHECK(log.next() == change(membership_step::promote, n2));
+}
+
 TEST_CASE("a voter that is to be mute, or is away for long, becomes a learner") {
   placed_log log{.members = {{n1, n2, n3}, {}}, .wanted = {n1, n2, n3}, .mute = {n3}};
   CHECK(log.next() == change(membership_step::demote, n3));
