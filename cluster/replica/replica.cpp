@@ -53,6 +53,7 @@ replica::replica(const replica_places& shared, const storage::log_policy& policy
           this),
       at_(at), told_durable_(found.start.end), may_be_fit_(found.start.fit),
       told_fit_(found.start.fit), first_producers_(std::move(found.first_producers)) {
+  policy_.lift_fence = false; // That held for one opening, and must not lift a later fence.
   core_->set_may_lose(policy_.level != durability::fsync);
   use_log(std::move(found.log));
 }

@@ -1248,6 +1248,7 @@ TEST_CASE("leadership that is lost takes back what was not submitted") {
 TEST_CASE("a log that fences itself gives up leadership, if another replica can lead") {
   const bool others = GENERATE(true, false);
   replica_bench here{others ? both : alone};
+  here.policy.lift_fence = GENERATE(false, true); // An earlier fence was lifted at this opening.
   here.start();
   if (others)
     here.be_elected();
@@ -1273,6 +1274,7 @@ TEST_CASE("a log that fences itself gives up leadership, if another replica can 
     CHECK(here.ingestion->append(request).error().code == errc::read_only);
   here.pass(5 * here.chosen.election_ns);
   CHECK(here.one->core().now() == then);
+  CHECK(here.one->log()->state() == storage::log_state::fenced);
   if (!others)
     CHECK(here.committed == batch_number{3});
 }
