@@ -24,10 +24,8 @@ LOGS = pathlib.Path("build", "release-check")
 # Each part is a list of commands of ./dev.
 PARTS = {
     "deep": ["test deep"],
-    "unit": ["test unit release"],
     "sanitizers": ["sanitize asan", "sanitize tsan"],
     "packages": ["package --test"],
-    "wheel": ["package --test Wheel"],
     "arm64": ["arm64", "package --arch arm64 --test"],
     "image": ["image"],
     "containers": ["containers"],
@@ -74,6 +72,8 @@ PARTS = {
     # This part is the last, because it changes tests/checks/checked_commit.txt.
     "linters": ["check --all"],
 }
+# These parts of 0.5.0 repeat `./dev test` and "packages", so they run only if they are named.
+REPEATS = {"unit": ["test unit release"], "wheel": ["package --test Wheel"]}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -134,7 +134,7 @@ def run_and_record(root: pathlib.Path, name: str) -> None:
     commit, dirty = tree_state(root)
     save(root, name, Record("unfinished", commit, dirty))
     began = time.monotonic()
-    result = run_part(root, PARTS[name], root / LOGS / f"{name}.log")
+    result = run_part(root, (PARTS | REPEATS)[name], root / LOGS / f"{name}.log")
     dirty = dirty or tree_state(root) != (commit, False)
     save(root, name, Record(result, commit, dirty, (time.monotonic() - began) / 60))
 
@@ -156,7 +156,7 @@ def main(root: pathlib.Path, words: list[str]) -> int:
     if words == ["--status"]:
         print_table(root, list(PARTS))
         return 0 if all(load(root, name).is_current_pass(root) for name in PARTS) else 1
-    if unknown := [word for word in words if word not in PARTS]:
+    if unknown := [word for word in words if word not in PARTS | REPEATS]:
         print(f"there is no part '{unknown[0]}'; the parts are: {' '.join(PARTS)}", file=sys.stderr)
         return 2
     names = words or list(PARTS)

@@ -279,6 +279,11 @@ class ResumedReleaseCheck(Tree):
         self.assertEqual(self.check("--status"), (0, []))
         self.assertEqual(self.check("a"), (0, ["a"]))
 
+    def test_a_part_that_repeats_others_runs_only_if_it_is_named(self):
+        self.assertEqual(self.check(), (0, ["a", "b"]))
+        self.assertEqual(self.check("--status"), (0, []))
+        self.assertEqual(self.check("wheel", "unit"), (0, ["wheel", "unit"]))
+
     def test_each_result_keeps_its_commit(self):
         self.check()
         second = self.commit()
