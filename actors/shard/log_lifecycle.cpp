@@ -35,7 +35,7 @@ constexpr std::uint64_t recover_pause_ns = 5 * s_in_ns;
 
 // What producers of a log that did not open get. Without room it is like any log on a full disk;
 // without a descriptor it is tried again soon.
-errc refusal_of(const error& why, bool lacks_room) noexcept {
+errc code_of_failed_open(const error& why, bool lacks_room) noexcept {
   if (storage::no_descriptor(why))
     return errc::log_opening;
   return lacks_room ? errc::read_only : errc::io_failed;
@@ -260,7 +260,7 @@ void log_lifecycle::failed(const open_log& wanted, const error& why) {
   kept.not_before_ns = shard_.now_ns() + kept.pause_ns;
   if (lacks_room)
     shard_.send(shard_.routes.upkeep, log_space{log, log_state::no_space});
-  shard_.send(shard_.routes.ingestion, log_absent{log, refusal_of(why, lacks_room)});
+  shard_.send(shard_.routes.ingestion, log_absent{log, code_of_failed_open(why, lacks_room)});
   if (shard_.options.groups.alone)
     shard_.send(shard_.routes.metadata, log_condition{log, "not_open"});
   if (wanted.requester)

@@ -89,7 +89,7 @@ std::string remote_node_table(const std::vector<remote_node_report>& nodes) {
 
 void add_node_problems(fact_lines& to, const std::string& node, const wire::remote_report& report) {
   const auto with_cause = [](const wire::remote_segment& segment) {
-    return records_of(segment) + (segment.problem.empty() ? "" : ": " + segment.problem);
+    return client::records_of(segment) + (segment.problem.empty() ? "" : ": " + segment.problem);
   };
   if (const auto& failure = report.failure)
     to.add_line(

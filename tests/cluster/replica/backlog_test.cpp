@@ -12,8 +12,8 @@ constexpr std::size_t batch_bytes = 16 * KiB;
 constexpr std::size_t backlog_batches = 32;
 
 // Each bench takes itself for node 1, and the other one for node 2. The learner has nothing yet.
-struct moving_log {
-  moving_log() {
+struct log_with_backlog {
+  log_with_backlog() {
     for (auto* each : {&leader, &learner}) {
       auto& chosen = each->environment.chosen;
       chosen.segment_bytes = chosen.allocate_bytes = chosen.preallocate_bytes = 4 * MiB;
@@ -59,7 +59,7 @@ struct moving_log {
 } // namespace
 
 TEST_CASE("the backlog of a learner gets no zeros and no cache, but later batches get both") {
-  moving_log log;
+  log_with_backlog log;
   log.leader.fetch_limit = 2 * batch_bytes;
   log.run();
   const auto copied = log.learner.door.written_bytes;
@@ -74,7 +74,7 @@ TEST_CASE("the backlog of a learner gets no zeros and no cache, but later batche
 }
 
 TEST_CASE("the owner of a replica chooses the size of the reads of a backlog") {
-  moving_log log;
+  log_with_backlog log;
   const auto batches = GENERATE(1U, 3U);
   log.leader.fetch_limit = batches * (batch_bytes + KiB);
   log.run();
@@ -82,7 +82,7 @@ TEST_CASE("the owner of a replica chooses the size of the reads of a backlog") {
 }
 
 TEST_CASE("a learner from before the election gets its vote only after its backlog") {
-  moving_log log;
+  log_with_backlog log;
   REQUIRE(backlog_batches < log.leader.chosen.promote_batches);
   CHECK_FALSE(log.leader.one->core().caught_up(node_id{2}));
   log.run();

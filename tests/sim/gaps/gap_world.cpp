@@ -343,7 +343,7 @@ class gap_world {
     std::vector<wire::sent_range> sent;
     while (sent.empty() || sent.back().first != sent.back().end)
       sent.push_back(wire::sent_range::of(log.sent.at(sent.size()).as_reply()));
-    trace(seen, asked, readers_, sent);
+    cluster::trace(seen, asked, readers_, sent);
   }
 
   void write_checks() {
