@@ -233,6 +233,7 @@ class ReleaseCheck(Tree):
         for row in ("packages +passed", "image +skipped", "upgrades +FAILED", "failover +passed",
                     "soak +passed"):
             self.assertRegex(table, row)
+        self.assertNotRegex(table, r"running (unit|wheel)\n")
 
     def test_a_part_runs_alone_and_a_skipped_one_has_not_passed(self):
         self.assertEqual(self.check("clients")[0], 0)
