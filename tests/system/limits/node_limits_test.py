@@ -2,6 +2,7 @@
 
     node_limits_test.py <bindir> [TestClass[.test_name] ...]"""
 
+import contextlib
 import gzip
 import os
 import resource
@@ -10,6 +11,7 @@ import signal
 import socket
 import ssl
 import struct
+import threading
 import time
 
 from tests.kafka import raw
@@ -71,6 +73,28 @@ def answers_meanwhile(hog, other):
         assert other.recv(4096), "the node has closed the connection"
         answered += 1
     return answered
+
+
+@contextlib.contextmanager
+def slowed(process):
+    """Lets the process run for only 1 ms at a time, with pauses that are longer than a turn.
+
+    A turn ends after 5 ms, so a fast CPU would otherwise finish a long request in a few turns."""
+    ended = threading.Event()
+
+    def pause_repeatedly():
+        while not ended.wait(0.001):
+            process.send_signal(signal.SIGSTOP)
+            time.sleep(0.006)
+            process.send_signal(signal.SIGCONT)
+
+    thread = threading.Thread(target=pause_repeatedly)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
 
 
 class Limits(harness.Test):
@@ -246,7 +270,8 @@ class Turns(Limits):
         hog, other = self.connect(), self.connect()
         names = raw.listed([raw.text(f"n{each}") for each in range(199_000)])
         hog.sendall(request(3, 7, names + b"\0"))
-        self.assertGreater(answers_meanwhile(hog, other), 4)
+        with slowed(self.broker.process):
+            self.assertGreater(answers_meanwhile(hog, other), 4)
 
     def test_others_are_served_between_tls_handshakes(self):
         made = certificates.Certificates(harness.temp_dir())
