@@ -59,13 +59,14 @@ TEST_CASE("console: the mapping rules decide before the node knows its cluster",
     return why_certificate_is_rejected(values, book, from).has_value();
   };
   const std::string only_ann = "RULE:^CN=(ann)$/$1/";
-  const provenance spiffe{.certificate_names = {"spiffe://shop/eve"}, .has_empty_subject = true};
+  const provenance spiffe{
+      .address = {}, .certificate_names = {"spiffe://shop/eve"}, .has_empty_subject = true};
   CHECK_FALSE(is_rejected(only_ann, {}));
-  CHECK_FALSE(is_rejected(only_ann, {.certificate_subject = "CN=ann"}));
-  CHECK(is_rejected(only_ann, {.certificate_subject = "CN=eve"}));
+  CHECK_FALSE(is_rejected(only_ann, {.address = {}, .certificate_subject = "CN=ann"}));
+  CHECK(is_rejected(only_ann, {.address = {}, .certificate_subject = "CN=eve"}));
   CHECK(is_rejected(only_ann, spiffe));
   CHECK_FALSE(is_rejected(only_ann + ",DEFAULT", spiffe));
-  CHECK(is_rejected(only_ann + ",DEFAULT", {.has_empty_subject = true}));
+  CHECK(is_rejected(only_ann + ",DEFAULT", {.address = {}, .has_empty_subject = true}));
 }
 
 TEST_CASE("console: only trusted proxies name the client", "[console]") {
