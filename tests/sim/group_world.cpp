@@ -406,6 +406,8 @@ void group_world::hear(const process_ptr& one, std::uint64_t asked_ns, const ans
   if (now() >= one->trusted_until_ns) // others may have read there since
     one->owned.clear();
   one->trusted_until_ns = std::max(one->trusted_until_ns, trusted_until_ns);
+  // A replaced process can join again after its successor has left. It then is the owner again.
+  const bool regains = one->replaced && with.number != one->number;
   one->number = one->last_number = with.number;
   one->joined_before = true;
   if (!with.joined_with.empty())
@@ -420,8 +422,10 @@ void group_world::hear(const process_ptr& one, std::uint64_t asked_ns, const ans
     return !std::ranges::binary_search(assigned, held.first);
   });
   for (const auto& [at, start] : with.starts)
-    if (!one->owned.contains(at))
+    if (const auto held = one->owned.find(at); held == one->owned.end())
       begin(one, at, start);
+    else if (regains)
+      begin(one, at, held->second.position);
 }
 
 void group_world::begin(const process_ptr& one, topic_partition at, std::uint64_t start) {
