@@ -55,11 +55,17 @@ bool group_coordinator::alive(member_number member, std::uint64_t now_ns) const 
   return at != sessions_.end() && !at->second.ended(now_ns);
 }
 
-// Of members that have none; and none of those that are no more.
+// Opens a session for each member that has none, and drops those of former members. A process that
+// has joined again keeps the takeover grace: until it hears its new number, the previous
+// coordinator may still renew the old one.
 void group_coordinator::open_sessions(std::uint64_t now_ns, std::uint64_t grace_ns) {
   const auto* known = row();
+  std::map<std::uint64_t, std::uint64_t> former_deadlines_ns; // by process
   std::erase_if(sessions_, [&](const auto& one) {
-    return known == nullptr || known->find(one.first) == nullptr;
+    const bool is_gone = known == nullptr || known->find(one.first) == nullptr;
+    if (is_gone)
+      former_deadlines_ns[one.second.process] = one.second.deadline_ns;
+    return is_gone;
   });
   if (known == nullptr)
     return;
@@ -67,7 +73,11 @@ void group_coordinator::open_sessions(std::uint64_t now_ns, std::uint64_t grace_
     const auto timeout_ns = member.session_timeout_ms * ms_in_ns;
     const auto first_ns =
         grace_ns > 0 && planted(plant::session_cut_short) ? timeout_ns / 4 : timeout_ns;
-    sessions_.try_emplace(member.number, session{timeout_ns, now_ns + first_ns + grace_ns});
+    auto deadline_ns = now_ns + first_ns + grace_ns;
+    if (const auto former = former_deadlines_ns.find(member.process);
+        former != former_deadlines_ns.end())
+      deadline_ns = std::max(deadline_ns, std::min(former->second, only_one_from_ns_ + timeout_ns));
+    sessions_.try_emplace(member.number, session{member.process, timeout_ns, deadline_ns});
   }
 }
 

@@ -137,6 +137,7 @@ class group_coordinator {
 
  private:
   struct session {
+    std::uint64_t process = 0;
     std::uint64_t timeout_ns = 0;
     std::uint64_t deadline_ns = 0;
     rebalance_cause end = rebalance_cause::session_ended; ///< why it will have ended

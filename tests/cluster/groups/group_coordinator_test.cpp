@@ -143,6 +143,21 @@ TEST_CASE("a new coordinator gives everybody a whole session, and the old one ti
   CHECK(next.plan(group.now + 22 * s));
 }
 
+TEST_CASE("a member that joins a new coordinator again keeps the takeover grace") {
+  led_group group;
+  group.join("ann");
+  group_coordinator next{group.table, "readers", {}, group.now};
+  next.set_topics({{{topic_id{1}, 2}}, topic_id{2}});
+  auto again = group.request("ann");
+  again.again = true;
+  REQUIRE(next.join(again));
+  REQUIRE(group.table.apply(next.plan(group.now).value()));
+  next.settled(group.now);
+  // The response is lost, and the previous coordinator renews the old session for up to 2 s.
+  CHECK_FALSE(next.plan(group.now + 12 * s - 1));
+  CHECK(next.plan(group.now + 12 * s));
+}
+
 TEST_CASE("leaving hands over at once, a static member keeps its place for its restart") {
   led_group group;
   const auto ann = group.join("ann");
