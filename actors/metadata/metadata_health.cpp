@@ -23,6 +23,8 @@ namespace {
 constexpr const char* hidden_name = "(hidden)";
 /// To judge very many partitions takes long: the result is used for so many times as long.
 constexpr std::uint64_t judged_again_after = 20;
+/// The same for the metrics and the log, while no client asks: 0.5 % of a core.
+constexpr std::uint64_t judged_unasked_after = 200;
 /// A new leader of `__meta` has the reports of all leaders within this time.
 constexpr std::uint64_t report_patience_secs = 10;
 
@@ -51,7 +53,7 @@ metadata_actor::health_part::health_part(metadata_actor& actor,
 
 void metadata_actor::health_part::tick() {
   watch_majority();
-  options_.tell_findings(judged(true).findings);
+  options_.tell_findings(judged(true, judged_unasked_after).findings);
   if (published_.current)
     return;
   // A move may be throttled for hours, and the next node may stop meanwhile as safely as before it.
@@ -410,9 +412,14 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
 }
 
 const cluster::health_report& metadata_actor::health_part::judged(bool with_names) {
+  return judged(with_names, judged_again_after);
+}
+
+const cluster::health_report& metadata_actor::health_part::judged(bool with_names,
+                                                                  std::uint64_t reuse) {
   auto& known = judged_.at(with_names ? 1 : 0);
   const auto now_ns = actor_.clock_.steady_ns();
-  if (known.at_ns != 0 && now_ns < known.at_ns + judged_again_after * known.took_ns)
+  if (known.at_ns != 0 && now_ns < known.at_ns + reuse * known.took_ns)
     return known.report;
   // Elapsed time would turn a short preemption into a long-lived stale report.
   const auto cpu_before_ns = runtime::thread_cpu_ns();

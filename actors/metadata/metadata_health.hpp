@@ -59,6 +59,8 @@ class metadata_actor::health_part {
     std::uint64_t took_ns = 0;
   };
 
+  /// Returns the last result while it is younger than `reuse` times the CPU time that it took.
+  [[nodiscard]] const cluster::health_report& judged(bool with_names, std::uint64_t reuse);
   void check_lag(std::uint64_t now_ns);
   void note_leaderless();
   void watch_majority();

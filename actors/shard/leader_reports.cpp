@@ -18,6 +18,11 @@ bool is_idle(const shard_log& log) {
          });
 }
 
+// What an unsettled leader knows of its replicas may not be committed.
+bool is_settled_leader(const shard_log& log) {
+  return log.replica.leads() && log.replica.core().settled();
+}
+
 // Limits a proposed log start to whole committed segments.
 batch_number committed_start(const storage::log& files, batch_number wanted,
                              batch_number committed_end) {
@@ -35,8 +40,25 @@ bool knows_modes(const shard_context& shard) {
 
 } // namespace
 
+void leader_reports::opened(const shard_log& log) {
+  rounds_.set_active(log.id);
+}
+
+void leader_reports::forget(const shard_log& log) {
+  rounds_.forget(log.id);
+}
+
+void leader_reports::set_idle(shard_log& log, bool idle) {
+  if (std::exchange(log.reported_idle, idle) == idle)
+    return;
+  if (idle)
+    rounds_.set_idle(log.id);
+  else
+    rounds_.set_active(log.id);
+}
+
 void leader_reports::settled(shard_log& log) {
-  log.reported_idle = log.reported_idle && is_idle(log);
+  set_idle(log, log.reported_idle && is_idle(log));
   const auto& leads = log.replica.leads();
   if (log.files == nullptr || !leads || leads->reported || !log.replica.core().settled() ||
       shard_.options.groups.alone)
@@ -56,47 +78,57 @@ void leader_reports::peer_changed(node_id peer, bool connected) {
 
 void leader_reports::tick(std::uint64_t now_ns) {
   if (now_ns >= rounds_.new_due_ns())
-    report(true);
+    report_new();
   if (rounds_.due(now_ns))
-    report(false);
+    report_round();
 }
 
-void leader_reports::report(bool only_new) {
-  if (only_new)
-    rounds_.told_new();
-  else
-    rounds_.begin(shard_.now_ns(), !knows_modes(shard_));
+void leader_reports::report_new() {
+  rounds_.told_new();
   if (shard_.options.groups.alone)
     return; // there is nothing that this node does not know
   leader_report found;
   leaders_reported states{shard_.options.groups.self};
-  lag most;
   for (auto& [id, log] : shard_.logs) {
-    if (!only_new) {
-      if (log.reported_idle && !rounds_.names_idle(id))
-        continue;
-      if (!log.is<shard_log::deleting>() && log.is_damaged() &&
-          found.damaged.size() < wire::reported_logs_max)
-        found.damaged.emplace_back(id);
-      log.reported_idle = is_idle(log);
-    }
-    const auto& leads = log.replica.leads();
-    if (!leads || !log.replica.core().settled()) // what it knows of replicas may not be committed
+    if (!is_settled_leader(log))
       continue;
-    if (!only_new || !log.reported_idle || !leads->reported)
+    const bool known = log.replica.leads()->reported;
+    if (!log.reported_idle || !known)
       check_in_sync(log, states.logs);
-    const bool known = leads->reported;
     log.replica.mark_reported();
-    if (known && only_new)
+    if (!known)
+      found.logs.push_back(describe(log));
+  }
+  send(std::move(found), std::move(states));
+}
+
+void leader_reports::report_round() {
+  rounds_.begin(shard_.now_ns(), !knows_modes(shard_));
+  if (shard_.options.groups.alone)
+    return;
+  leader_report found;
+  leaders_reported states{shard_.options.groups.self};
+  lag most;
+  for (const auto id : rounds_.named()) {
+    auto& log = shard_.logs.at(id.value);
+    if (!log.is<shard_log::deleting>() && log.is_damaged() &&
+        found.damaged.size() < wire::reported_logs_max)
+      found.damaged.push_back(id);
+    set_idle(log, is_idle(log));
+    if (!is_settled_leader(log))
       continue;
+    check_in_sync(log, states.logs);
+    log.replica.mark_reported();
     found.logs.push_back(describe(log));
     add_lag(log, most);
   }
-  if (!only_new) {
-    shard_.metrics.set(runtime::gauge::replication_lag_bytes, static_cast<double>(most.bytes));
-    shard_.metrics.set(runtime::gauge::replication_lag_age,
-                       static_cast<double>(most.time_ns) / static_cast<double>(s_in_ns));
-  }
+  shard_.metrics.set(runtime::gauge::replication_lag_bytes, static_cast<double>(most.bytes));
+  shard_.metrics.set(runtime::gauge::replication_lag_age,
+                     static_cast<double>(most.time_ns) / static_cast<double>(s_in_ns));
+  send(std::move(found), std::move(states));
+}
+
+void leader_reports::send(leader_report found, leaders_reported states) {
   // The states go first: CreateTopic is answered after the report, and clients then ask any node.
   if (!states.logs.empty())
     shard_.send(shard_.routes.metadata, std::move(states));

@@ -20,6 +20,8 @@ class leader_reports {
  public:
   explicit leader_reports(shard_context& shard) : shard_(shard) {}
 
+  void opened(const shard_log& log);
+  void forget(const shard_log& log);
   /// The log was settled: a leader that no report has named is reported soon.
   void settled(shard_log& log);
   /// A node has connected or has gone. Its replicas are out of sync until they have answered.
@@ -34,7 +36,10 @@ class leader_reports {
     std::uint64_t bytes = 0;
     std::uint64_t time_ns = 0;
   };
-  void report(bool only_new);
+  void set_idle(shard_log& log, bool idle);
+  void report_new();
+  void report_round();
+  void send(leader_report found, leaders_reported states);
   /// Adds the log to `changed` if it has other replicas in sync than were reported.
   void check_in_sync(shard_log& log, std::vector<wire::led_log>& changed);
   [[nodiscard]] wire::log_report describe(shard_log& log) const;

@@ -9,6 +9,7 @@
 #include "actors/messages/internal_logs.hpp"
 #include "actors/shard/compaction_outlook.hpp"
 #include "actors/shard/damage_watch.hpp"
+#include "actors/shard/leader_reports.hpp"
 #include "actors/shard/log_compaction.hpp"
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_state_reports.hpp"
@@ -204,6 +205,8 @@ void log_lifecycle::begin(opening& job) {
                 {"indexes_rebuilt", found.indexes_rebuilt},
                 {"damaged", found.damaged}});
   auto& log = shard_.logs.try_emplace(id.value, shard_, wanted).first->second;
+  shard_.reports->opened(log);
+  shard_.upkeep->configured(log);
   // A replicated log is recovered from the other replicas.
   if (found.waits_for_room && !wanted.policy.replicated &&
       storage::no_space({errc::io_failed, found.fenced->system}))

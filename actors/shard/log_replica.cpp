@@ -12,6 +12,7 @@
 #include "actors/shard/log_readers.hpp"
 #include "actors/shard/log_state_reports.hpp"
 #include "actors/shard/log_tiering.hpp"
+#include "actors/shard/log_upkeep.hpp"
 #include "actors/shard/raft_counters.hpp"
 #include "actors/shard/shard_context.hpp"
 #include "runtime/formats.hpp"
@@ -313,6 +314,7 @@ void log_replica::configure(const open_log& wanted) {
     }
   }
   log_.config = wanted;
+  shard_.upkeep->configured(log_);
   replica_->set_policy(wanted.policy);
   if (log_.tiering != nullptr)
     shard_.tiering->look_at(log_);

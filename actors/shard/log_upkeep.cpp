@@ -265,6 +265,11 @@ void log_upkeep::forget_producers(shard_log& log, std::size_t& rows_left,
   log.replica.forget_silent_producers(shard_.now_ns(), rows_left, expiration_ns);
 }
 
+void log_upkeep::configured(const shard_log& log) {
+  if (log.config.producer_expiration_ns)
+    expiring_.insert(log.id);
+}
+
 // Rejected producers wait for this memory, so it does not depend on the interval of retention.
 void log_upkeep::expire_producers_early(std::uint64_t now_ns) {
   constexpr std::uint64_t interval_ns = 2 * s_in_ns;
@@ -273,11 +278,15 @@ void log_upkeep::expire_producers_early(std::uint64_t now_ns) {
   next_expiration_ns_ = now_ns + interval_ns;
   auto rows_left = storage::producer_table::rows_per_round;
   expire_producers message;
-  for (auto& [id, log] : shard_.logs)
-    if (const auto expiration_ns = log.config.producer_expiration_ns) {
-      forget_producers(log, rows_left, *expiration_ns);
-      message.logs.push_back({log.id, *expiration_ns});
-    }
+  std::erase_if(expiring_, [&](log_id id) {
+    auto* const log = shard_.find(id);
+    if (log == nullptr || !log->config.producer_expiration_ns)
+      return true;
+    const auto expiration_ns = *log->config.producer_expiration_ns;
+    forget_producers(*log, rows_left, expiration_ns);
+    message.logs.push_back({id, expiration_ns});
+    return false;
+  });
   if (!message.logs.empty())
     shard_.send(shard_.routes.ingestion, std::move(message));
 }

@@ -22,6 +22,9 @@ class log_upkeep {
  public:
   explicit log_upkeep(shard_context& shard) : shard_(shard) {}
 
+  /// The log was opened, or its configuration has changed.
+  void configured(const shard_log& log);
+
   // -- checks, which a log needs now and then
   /// How soon the log is to be checked; nothing: not before something changes.
   [[nodiscard]] std::optional<std::uint64_t> check_interval(const shard_log& log) const;
@@ -73,7 +76,8 @@ class log_upkeep {
   std::uint64_t next_grace_end_ns_ = never_ns; // of the retentions that were shortened
   std::uint64_t next_extents_ns_ = 0;
   std::uint64_t next_expiration_ns_ = 0;
-  std::set<log_id> ending_; // Logs with a tiering_end.
+  std::set<log_id> ending_;   // Logs with a tiering_end.
+  std::set<log_id> expiring_; // Only these logs may have a shortened expiration of producers.
   event_limit deletions_announced_;
   event_limit holds_abandoned_;
 };

@@ -5,7 +5,10 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
+#include <set>
+#include <vector>
 
 #include "actors/shard/due_logs.hpp"
 #include "runtime/types.hpp"
@@ -37,12 +40,36 @@ class report_rounds {
     all_ = all || whole_ > 0;
     whole_ -= whole_ > 0 ? 1 : 0;
   }
-  [[nodiscard]] bool names_idle(std::uint32_t log) const noexcept {
-    constexpr std::uint32_t rounds = 20;
-    return all_ || (log + round_) % rounds == 0;
+
+  /// Each report names the log from now on. A new log begins with this call.
+  void set_active(log_id log) {
+    idle_with(log).erase(log);
+    active_.insert(log);
+  }
+  void set_idle(log_id log) {
+    active_.erase(log);
+    idle_with(log).insert(log);
+  }
+  void forget(log_id log) {
+    active_.erase(log);
+    idle_with(log).erase(log);
+  }
+  /// Returns the logs of the report that has begun. The other idle logs cost nothing.
+  [[nodiscard]] std::vector<log_id> named() const {
+    std::vector<log_id> logs{active_.begin(), active_.end()};
+    for (std::size_t part = 0; part < idle_.size(); ++part)
+      if (all_ || part == round_ % idle_.size())
+        logs.insert(logs.end(), idle_.at(part).begin(), idle_.at(part).end());
+    return logs;
   }
 
  private:
+  [[nodiscard]] std::set<log_id>& idle_with(log_id log) {
+    return idle_.at(log.value % idle_.size());
+  }
+
+  std::set<log_id> active_;
+  std::array<std::set<log_id>, 20> idle_;
   std::uint64_t due_ns_ = 0;
   std::uint64_t new_due_ns_ = never_ns;
   std::uint32_t round_ = 0;

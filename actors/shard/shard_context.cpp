@@ -72,7 +72,9 @@ void shard_context::forget(shard_log& log) {
   if (tiering != nullptr)
     tiering->forget(log);
   elections.update(log.id, cluster::campaign_stage::none, false);
+  reports->forget(log);
   buffer_holders.erase(log.id.value);
+  ack_holders.erase(log.id.value);
   finder.erase(log.id);
 }
 

@@ -115,6 +115,7 @@ struct shard_log {
 
   // -- clients that wait for it
   ack_line acks;                     ///< producers
+  bool holds_acks = false;           ///< The log is listed in shard_context::ack_holders.
   std::vector<read_request> waiting; ///< reads, for more data or for replicas
   log_watches::list watchers;        ///< fetches of several partitions
   std::uint32_t reads = 0;           ///< of its files, under way

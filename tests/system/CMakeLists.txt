@@ -196,7 +196,7 @@ lance_system_test("lanes use no files" SCRIPT storage/lane_disk_test.py ARGS Cal
 lance_system_test("lanes use no files, epoll" SCRIPT storage/lane_disk_test.py
   ARGS CallsWithEpoll DelaysWithEpoll)
 lance_system_test("hanging disk" SCRIPT storage/lane_disk_test.py ALONE
-  ARGS Hang HangWithEpoll HangAtLeaderChange)
+  ARGS Hang HangWithEpoll HangAtLeaderChange HangOfAWrite)
 lance_system_test("disk with large blocks" SCRIPT storage/block_size_test.py)
 lance_system_test("data directory" SCRIPT storage/data_dir_test.py)
 lance_system_test("files deleted by other programs" SCRIPT storage/missing_files_test.py)

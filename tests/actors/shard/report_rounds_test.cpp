@@ -10,19 +10,28 @@ TEST_CASE(
   report_rounds rounds;
   std::uint64_t now_ns = s_in_ns;
   const auto named = [&](int reports, std::uint32_t log) {
-    int times = 0;
+    std::ptrdiff_t times = 0;
     for (int i = 0; i < reports; ++i, now_ns += report_rounds::every_ns) {
       CHECK(rounds.due(now_ns));
       rounds.begin(now_ns, false);
       CHECK_FALSE(rounds.due(now_ns + report_rounds::every_ns - 1));
-      times += rounds.names_idle(log) ? 1 : 0;
+      times += std::ranges::count(rounds.named(), log_id{log});
     }
     return times;
   };
-  for (const std::uint32_t log : {7U, 8U, 1000U})
+  for (const std::uint32_t log : {7U, 8U, 1000U}) {
+    rounds.set_active(log_id{log});
+    CHECK(named(100, log) == 100);
+    rounds.set_idle(log_id{log});
     CHECK(named(100, log) == 5);
+  }
+  rounds.set_active(log_id{8});
+  CHECK(named(100, 8) == 100);
   rounds.name_all();
   CHECK(named(3, 7) == 3);
+  rounds.forget(log_id{8});
+  rounds.forget(log_id{1000});
+  CHECK(rounds.named() == std::vector{log_id{7}});
 }
 
 TEST_CASE("a log that no report has named is told of soon") {

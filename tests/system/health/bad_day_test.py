@@ -205,6 +205,12 @@ class ProducerStorm(harness.Test):
                  lambda fill: fill < 0.6, seconds=WAIT_SECONDS, every=0.2)
         self.assertEqual(self.write(7, "other"), (0, 0))
 
+        self.broker.kill()  # The setting also holds for a partition that is opened with it.
+        self.broker.start()
+        for first in range(20_001, 40_000, 1000):
+            produce(self.broker, [(0, batch(b"x", each)) for each in range(first, first + 1000)])
+        wait_for(lambda: self.write(10**9 + 1)[0], equals=0, seconds=WAIT_SECONDS, every=0.2)
+
 
 if __name__ == "__main__":
     harness.main()

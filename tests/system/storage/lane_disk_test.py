@@ -271,6 +271,22 @@ class HangAtLeaderChange(Lanes):
             topic.write(1, 100)  # Node 1 forwards LWP.
 
 
+class HangOfAWrite(Lanes):
+    def test_a_write_that_waits_for_the_disk_is_a_stall_also_after_a_pause(self):
+        disk = HangingDisk(self.enterContext(contextlib.ExitStack()))
+        self.start(data_dir=os.path.join(disk.root, "data"))
+        topic = RollingTopic(self.site, "waiting")
+        topic.write(1, 100)
+        time.sleep(2.5)  # The shard stops watching a partition for which no producer waits.
+        threads = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        with disk.hang():
+            written = threads.submit(topic_requests.produce, self.node.client_address, topic.name,
+                                     batch([b"value"], 0))
+            self.node.wait_metric("lance_stall_seconds", 12, 30, cause="disk_writes")
+        self.assertEqual(written.result()[0], 0)
+        self.assert_logged("event=stall_ended cause=disk_writes", self.node)
+
+
 class CallsWithEpoll(Calls):
     EPOLL = True
 
