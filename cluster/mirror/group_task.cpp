@@ -329,7 +329,7 @@ group_task::state::plan(const std::string& name, fitted_group group, const link_
     auto obstacle = progress.obstacle(group, stage, now_ns);
     // The source may have deleted the group. Only the response to a copy lists the stale offsets.
     if (obstacle.empty() && merges && stage.has_following && at_source.empty() &&
-        progress.sent_ns == 0)
+        (progress.sent_ns == 0 || !progress.is_copied))
       obstacle = "its offsets here have not been compared with the source yet";
     // Only a release needs stable offsets. A busy group with transactions never has them.
     if (obstacle.empty() && !progress.has_members && progress.may_read_link)

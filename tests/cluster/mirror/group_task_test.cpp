@@ -238,9 +238,14 @@ TEST_CASE_METHOD(copied_group, "mirrored groups: a deletion at the source reache
 }
 
 TEST_CASE_METHOD(copied_group, "mirrored groups: a new leader finds a deletion before the move") {
+  group_task successor{"old", far, near};
+  SECTION("the new leader has never seen the group") {}
+  SECTION("it has seen members without offsets") {
+    far.its_groups.at("billing") = {.members = 1};
+    near.run(successor, 1);
+  }
   far.its_groups.clear();
   near.wanted = {"billing"};
-  group_task successor{"old", far, near};
   near.run(successor, 10);
   CHECK(near.is_own("billing"));
   CHECK(near.offset_of("billing") == -1);
