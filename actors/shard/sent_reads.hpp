@@ -30,6 +30,7 @@ class sent_reads {
   struct entry {
     wire::sent_range range{};
     std::uint64_t used = 0;
+    std::uint64_t next = 0; ///< End of the last fetch: inside the range after a reader's restart.
   };
 
   void add(const wire::sent_range& range);
@@ -43,7 +44,8 @@ inline void sent_reads::note(wire::reader_tag reader, std::uint64_t first, std::
   if (first >= end)
     return;
   // Consumers of two groups may have one tag. The one that begins later gets a range of its own,
-  // which shows where it began. A consumer that fetches again and again gets only a few.
+  // which shows where it began. A consumer that fetches again and again gets only a few, and none
+  // for a fetch that continues its last one.
   constexpr std::size_t ranges_of_reader_max = 4;
   entry* around = nullptr;
   std::size_t ranges = 0;
@@ -52,13 +54,15 @@ inline void sent_reads::note(wire::reader_tag reader, std::uint64_t first, std::
     if (range.reader != reader || range.dropped)
       continue;
     ++ranges;
-    if (range.first <= first && first <= range.end && (around == nullptr || range.end == first))
+    if (range.first <= first && first <= range.end &&
+        (around == nullptr || range.end == first || each.next == first))
       around = &each;
   }
-  if (around == nullptr ||
-      (around->range.first < first && first < around->range.end && ranges < ranges_of_reader_max))
+  if (around == nullptr || (around->range.first < first && first < around->range.end &&
+                            around->next != first && ranges < ranges_of_reader_max))
     return add({reader, first, end});
   around->range.end = std::max(around->range.end, end);
+  around->next = end;
   around->used = ++uses_;
 }
 
@@ -81,10 +85,10 @@ inline void sent_reads::note_miss(wire::reader_tag reader, std::uint64_t record)
 
 inline void sent_reads::add(const wire::sent_range& range) {
   if (entries_.size() < wire::sent_ranges_max)
-    return entries_.push_back({range, ++uses_});
+    return entries_.push_back({range, ++uses_, range.end});
   auto& oldest = *std::ranges::min_element(entries_, {}, &entry::used);
   unknown_end_ = std::max(unknown_end_, oldest.range.end);
-  oldest = {range, ++uses_};
+  oldest = {range, ++uses_, range.end};
 }
 
 inline wire::sent_range sent_reads::at(std::uint64_t index) const noexcept {

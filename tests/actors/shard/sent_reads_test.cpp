@@ -37,6 +37,15 @@ TEST_CASE("gaps: a second consumer with the same tag has a range from where it b
   CHECK(sent.at(4) == sent_range{});
 }
 
+TEST_CASE("gaps: a consumer that reads its range again in smaller fetches is no second consumer") {
+  sent_reads sent;
+  sent.note(sent_to_ann, 3, 10);
+  sent.note(sent_to_ann, 3, 5);
+  sent.note(sent_to_ann, 5, 7);
+  CHECK(sent.at(0) == sent_range{sent_to_ann, 3, 10});
+  CHECK(sent.at(1) == sent_range{});
+}
+
 TEST_CASE("gaps: a reader that asks for a deleted record has dropped what it got from there on") {
   sent_reads sent;
   sent.note(sent_to_ann, 0, 50);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -42,8 +43,9 @@ struct record_fate {
   bool committed = false;
   bool accepted = false; ///< A check has seen the commit, and has not listed the record.
   /// The leader that sent the record, or the coordinator that knew its reader, was replaced before
-  /// a check had seen the commit.
+  /// a check had seen the commit. Or the leader could not tell its reader from another one.
   bool untraceable = false;
+  std::optional<wire::reader_tag> reader{}; ///< The record was last sent to this reader.
 };
 
 struct partition {
@@ -170,12 +172,12 @@ class gap_world {
     log.passed = {};
     log.sent = {};
     log.sent.lead(log.records.size());
-    lose_traces(log);
+    lose_traces(log.records);
     event("new leader", number, 0);
   }
 
-  static void lose_traces(partition& log) {
-    for (auto& each : log.records)
+  static void lose_traces(std::span<record_fate> records) {
+    for (auto& each : records)
       each.untraceable = each.untraceable || (each.sent && !each.accepted);
   }
 
@@ -229,6 +231,16 @@ class gap_world {
     event("members", 0, with_member ? 1 : 0);
   }
 
+  // A consumer restarts with its client id and address, inside what it had been sent. Until a check
+  // has seen where the group began, that looks like a first fetch beside another group's consumer.
+  [[nodiscard]] bool resembles_second_reader(std::uint32_t number, std::uint64_t first) const {
+    const auto& records = logs_[number].records;
+    const auto* mark = group().gaps.find({the_topic, number});
+    return (mark == nullptr || mark->is_new) && first > 0 && first < records.size() &&
+           !records[first - 1].in_hand && records[first - 1].reader == reader_ &&
+           records[first].reader == reader_;
+  }
+
   void fetch(std::uint32_t number) {
     auto& log = logs_[number];
     if (!log.fetch_position)
@@ -243,8 +255,12 @@ class gap_world {
       return event("jumped to", number, at);
     }
     const auto first = at;
-    for (auto count = random_.between(1, 8); count > 0 && at < log.records.size(); --count, ++at)
+    if (resembles_second_reader(number, first))
+      lose_traces(std::span{log.records}.first(first));
+    for (auto count = random_.between(1, 8); count > 0 && at < log.records.size(); --count, ++at) {
       log.records[at].sent = log.records[at].in_hand = true;
+      log.records[at].reader = reader_;
+    }
     log.sent.note(reader_, first, at);
     event("fetched up to", number, at);
   }
@@ -367,7 +383,8 @@ class gap_world {
     stage_ = 0;
     committers_.clear();
     has_former_commits_ = true;
-    std::ranges::for_each(logs_, lose_traces);
+    for (auto& log : logs_)
+      lose_traces(log.records);
     ++report_.counts[coordinators];
     event("new coordinator", 0, 0);
   }

@@ -7,6 +7,8 @@
 // - Each record below the group's position or the log's start was sent to the group, or is listed.
 // - A record that was read and committed is not listed once a check has seen its commit. If its
 //   leader or the coordinator was replaced before that check, it may be listed, but not as unread.
+//   The same holds if its consumer restarted under one client id before the partition's first
+//   check.
 // - No record is counted twice.
 // - If the consumers stay, and only fetched records are deleted, the list ends up empty.
 #pragma once
