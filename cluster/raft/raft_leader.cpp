@@ -352,6 +352,7 @@ void raft::on(const message& what, const beat_reply& body, raft_output& out) {
   if (role_ == role::leader) {
     look_at_round();
     answer_reads(out);
+    hand_over(out);
   }
 }
 
@@ -451,6 +452,9 @@ void raft::hand_over(raft_output& out) {
                        ? log_.terms.end()
                        : std::max(log_.committed_end, log_.durable_end);
   if (view->durable_end < end && !planted(plant::transfer_without_catch_up))
+    return;
+  // Every follower has all of an empty log, also one that is too busy to campaign in time.
+  if (end == batch_number{1} && view->round == 0)
     return;
   const bool acknowledged = std::min(log_.committed_end, log_.durable_end) == log_.terms.end();
   if (!acknowledged && at_.now_ns + chosen_.election_ns / 2 < transfer_->until_ns)

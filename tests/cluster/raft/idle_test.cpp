@@ -161,6 +161,21 @@ TEST_CASE("a follower of an empty log learns that it has everything while anothe
   }
 }
 
+TEST_CASE("an empty log is handed over only to a follower that has responded in this term") {
+  trio group;
+  group.loses = [](const message& each) { return each.from == node_id{3}; };
+  REQUIRE(group.leader().transfer(group.at(1), node_id{2}, group.out));
+  group.perform(1);
+  REQUIRE(group.member(2).now() == role::leader);
+  REQUIRE(group.member(2).transfer(group.at(2), node_id{3}, group.out));
+  group.perform(2);
+  group.pass(group.chosen.heartbeat_ns);
+  CHECK(group.member(3).now() == role::follower);
+  group.loses = nullptr;
+  group.pass(3 * group.chosen.heartbeat_ns);
+  CHECK(group.member(3).now() == role::leader);
+}
+
 TEST_CASE("a group is idle while its follower waits for the link, which is not taken for current") {
   trio group;
   group.leader().unlinked(group.at(1), node_id{3});
