@@ -196,12 +196,16 @@ TEST_CASE("a leader whose disk takes no more hands over without what it never wr
   const auto told = [&](successor_needs what, std::uint64_t now) {
     REQUIRE(leader.transfer({now, 0}, node_id{2}, out, what));
     std::optional<batch_number> end;
-    for (const auto until = now + chosen.election_ns; now < until; now += chosen.heartbeat_ns) {
-      hear(now, beat_reply{1, batch_number{2}, batch_number{2}});
-      leader.tick({now, 0}, out);
+    const auto note_output = [&] {
       for (const auto& each : out.send)
         if (const auto* body = std::get_if<timeout_now>(&each.body); body != nullptr)
           end = body->end;
+    };
+    for (const auto until = now + chosen.election_ns; now < until; now += chosen.heartbeat_ns) {
+      hear(now, beat_reply{1, batch_number{2}, batch_number{2}});
+      note_output();
+      leader.tick({now, 0}, out);
+      note_output();
     }
     leader.tick({now, 0}, out); // it gives up
     return end;
