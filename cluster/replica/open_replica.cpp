@@ -261,8 +261,10 @@ result<> opening::begin_after_loss() {
     const auto noted = storage::read_log_start(door_, policy_.directory, policy_.log);
     first =
         std::max(first, noted.value_or(std::nullopt).value_or(storage::log_start{}).next_number);
-    if (environment_.extents != nullptr)
-      environment_.extents->forget(policy_.log);
+    if (auto* const extents = environment_.extents) {
+      extents->forget_if_longer(policy_.log, first);
+      extents->forget(policy_.log);
+    }
   } else if (environment_.extents != nullptr && environment_.extents->find(policy_.log)) {
     return {};
   }

@@ -242,10 +242,13 @@ result<> replica::run_reopen() {
                   : result<>{};
   if (!done)
     return done;
+  auto* const extents = shared_.environment->extents;
+  if (extents != nullptr && (out_.begin_at || out_.truncate_to))
+    extents->forget_if_longer(policy_.log, job_end_);
   if (out_.begin_at) {
     const auto& begin = *out_.begin_at;
-    if (shared_.environment->extents != nullptr)
-      shared_.environment->extents->forget(policy_.log); // it may have had more, and lost it
+    if (extents != nullptr)
+      extents->forget(policy_.log);
     if (new_start_.compacted || new_start_.remote)
       done = compaction_->copy.prepare_new_start(directory, new_start_);
     if (done)

@@ -1,5 +1,6 @@
 #include "storage/node/log_extents.hpp"
 
+#include <algorithm>
 #include <vector>
 
 #include "runtime/log.hpp"
@@ -105,6 +106,21 @@ result<> log_extents::save_forgotten() {
       return {};
   }
   return write_saved(false);
+}
+
+void log_extents::forget_if_longer(log_id log, batch_number end) {
+  {
+    const std::lock_guard lock{mutex_};
+    const auto found = rows_.find(log.value);
+    if (found == rows_.end())
+      return;
+    const auto& one = found->second;
+    const auto in_file = one.saved.value_or(one.settled);
+    if (std::max({one.now.end.number, one.settled.end.number, in_file.end.number}) <= end)
+      return;
+  }
+  forget(log);
+  (void)save_forgotten(); // On a full disk the truncation has to make room first.
 }
 
 // What is known now has been flushed by the next time.

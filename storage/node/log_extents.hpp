@@ -58,6 +58,10 @@ class log_extents {
   /// return to this node needs that before its directory is removed: after a crash its new replica
   /// would else count as one that has lost its files. Errors: io_failed.
   result<> save_forgotten();
+  /// Call this before a log is truncated to `end`, or begins anew there. If a later end is noted,
+  /// the log leaves the file now, because a crash would make it look as if it had lost segments.
+  /// Blocks. The next save() repeats a failed write.
+  void forget_if_longer(log_id log, batch_number end);
   /// All logs are replaced by others with the same numbers. Durable on return. Errors: io_failed.
   result<> forget_all();
 

@@ -266,6 +266,23 @@ TEST_CASE("a replica that has moved away returns as a new one after a crash", "[
   CHECK(here.extents->find(other).value().what == ending_at(2));
 }
 
+TEST_CASE("a replica that drops noted batches itself is not damaged after a crash", "[missing]") {
+  auto how = of_single_node();
+  how.policy.unshared = false;
+  how.policy.replicated = true;
+  stopped_node here{how};
+  here.start();
+  const auto id = here.bench.log().id();
+  here.extents->forget_if_longer(id, batch_number{13});
+  CHECK(here.extents->find(id).has_value());
+
+  here.extents->forget_if_longer(id, first_batch_number);
+  here.bench.stop();
+  here.remove_directory();
+  here.start();
+  CHECK(here.bench.log().state() == log_state::open);
+}
+
 TEST_CASE("the only replica in a cluster begins behind what is missing", "[missing]") {
   auto how = of_single_node();
   how.policy.unshared = false; // others may get one, and what they are sent has no gap
