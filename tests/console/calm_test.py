@@ -4,7 +4,7 @@
 
 Steady clients, and the applications of harmless.py, must raise no warning for N minutes. Then come a
 rolling restart, a balance, a deployment of consumers and a batch job, none of whose warnings may last
-a minute beyond it."""
+a minute beyond it. Other programs must not fill the disk meanwhile, because health warns of that."""
 
 import argparse
 import contextlib
