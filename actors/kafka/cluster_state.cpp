@@ -111,10 +111,20 @@ partition_replicas find_replicas(const node_view& view, log_id log,
   return found;
 }
 
-bool knows_who_is_down(const node_view& view) {
+bool reaches_majority(const node_view& view) {
   const auto& nodes = view.nodes.list;
   const auto up = std::ranges::count_if(nodes, &nodes_seen::node::connected);
-  return view.tables == tables_status::current || 2 * static_cast<std::size_t>(up) > nodes.size();
+  return 2 * static_cast<std::size_t>(up) > nodes.size();
+}
+
+std::optional<node_id> find_unreachable_leader(const node_view& view, log_id log) {
+  const auto* report = view.leaders.report_of(log);
+  return report == nullptr || is_up(view, report->leader) ? std::nullopt
+                                                          : std::optional{report->leader};
+}
+
+bool knows_who_is_down(const node_view& view) {
+  return view.tables == tables_status::current || reaches_majority(view);
 }
 
 } // namespace lance::actors::kafka

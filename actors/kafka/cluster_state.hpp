@@ -27,6 +27,11 @@ struct partition_replicas {
 [[nodiscard]] partition_replicas find_replicas(const node_view& view, log_id log,
                                                const partition_leader& leader);
 
+/// Returns whether this node, and the nodes that it reaches, are more than half of the cluster.
+[[nodiscard]] bool reaches_majority(const node_view& view);
+/// Returns the node that last reported that it leads the log, if this node no longer reaches it.
+[[nodiscard]] std::optional<node_id> find_unreachable_leader(const node_view& view, log_id log);
+
 /// Returns whether nodes without a connection to this one are down. A node that reaches no majority
 /// may be the one that is cut off, and its clients need the other brokers' addresses to leave it.
 [[nodiscard]] bool knows_who_is_down(const node_view& view);

@@ -350,8 +350,9 @@ void fetch_answer::write_partition(wire::kafka::writer& io, fetch_session::parti
     add(failed ? std::int64_t{-1} : to.log_start);
   lists_->made.insert(lists_->made.end(), numbers.data(), end);
   io.begin_list(0); // No aborted transactions are listed: their records have been removed.
+  const bool may_redirect = !failed || from.error == error_code::not_leader_or_follower;
   if (io.version >= has_read_replica)
-    io(failed ? std::int32_t{-1} : to.read_replica);
+    io(may_redirect ? to.read_replica : std::int32_t{-1});
   io.begin_bytes(bytes);
   if (streams)
     lists_->parts.push_back({lists_->made.size(), {}, from.spans});

@@ -5,6 +5,7 @@
 #include <memory>
 #include <tuple>
 
+#include "actors/kafka/cluster_state.hpp"
 #include "actors/kafka/request_context.hpp"
 #include "actors/kafka/stale_tables.hpp"
 #include "actors/messages/topic_ids.hpp"
@@ -318,6 +319,25 @@ bool fetch_session::redirect(const node_view& view, std::string_view rack, std::
       continue;
     each.read_replica = replica->value;
     each.log.reset(); // resolve() finds the log again if the client keeps the partition.
+    known_ = false;
+    any = true;
+  }
+  return any;
+}
+
+// The error suffices for most clients. franz-go leaves a follower only for a named replica or a new
+// leader epoch. With a majority, no leader is named: it has probably failed, and will be replaced.
+bool fetch_session::redirect_to_leaders(const node_view& view) {
+  if (reaches_majority(view))
+    return false;
+  bool any = false;
+  for (auto& each : partitions_) {
+    const auto leader = each.log ? find_unreachable_leader(view, *each.log) : std::nullopt;
+    if (!leader || view.leaders.where(*each.log).at == place::here)
+      continue;
+    each.read_replica = leader->value;
+    each.error = error_code::not_leader_or_follower;
+    each.log.reset();
     known_ = false;
     any = true;
   }

@@ -90,6 +90,8 @@ class fetch_session {
   /// Skips the partitions whose consumer is sent to a follower in its rack. Call it after fence().
   /// Returns true if there is such a partition, of which the client should hear at once.
   [[nodiscard]] bool redirect(const node_view& view, std::string_view rack, std::uint64_t now_ns);
+  /// Does the opposite on a follower that is cut off: the consumer is sent back to the leaders.
+  [[nodiscard]] bool redirect_to_leaders(const node_view& view);
   /// What to ask the node; nothing: no partition has a log. Limits are the caller's to fill in.
   [[nodiscard]] std::optional<wire::fetch_partitions_request>
   next(std::uint32_t format_level = runtime::newest_formats);

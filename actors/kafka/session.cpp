@@ -571,7 +571,8 @@ bool session::choose_replicas(std::string_view rack) {
     followers = is_near ? std::optional{follower_ways{}} : std::nullopt;
     fetch_session_.forget_node();
   }
-  return applies && !is_near && fetch_session_.redirect(node, rack, connection_.now_ns());
+  return is_near ? fetch_session_.redirect_to_leaders(node)
+                 : applies && fetch_session_.redirect(node, rack, connection_.now_ns());
 }
 
 void session::charge_fetched() {

@@ -124,6 +124,37 @@ TEST_CASE("read replicas: an incremental response names a redirected partition",
   CHECK(named_replicas(next, 3 * s_in_ns).empty());
 }
 
+TEST_CASE("read replicas: only a follower that is cut off names the leader", "[kafka]") {
+  using namespace wire::kafka;
+  three_racks node{2};
+  fetch_request request;
+  request.topics.emplace_back().topic = "t";
+  request.topics.back().partitions.push_back({.partition = 0, .partition_max_bytes = 1000});
+  fetch_session session;
+  REQUIRE(session.take(request, 11, 77) == error_code::none);
+  session.resolve(node.topics, "c");
+  auto& partition = session.partitions().front();
+  node.nodes.list[0].connected = false;
+  node.leaders.take({.node = node_id{1}, .unlinked = true});
+  CHECK_FALSE(session.redirect_to_leaders(node.view()));
+  node.nodes.list[2].connected = false;
+  SECTION("the leader is unreachable") {
+    CHECK(session.redirect_to_leaders(node.view()));
+    CHECK(partition.read_replica == 1);
+    CHECK(partition.error == error_code::not_leader_or_follower);
+    CHECK_FALSE(session.next().has_value());
+  }
+  SECTION("the leader is on this side of the cut") {
+    node.nodes.list[0].connected = true;
+    node.nodes.list.push_back({.id = node_id{4}, .connected = false});
+    CHECK_FALSE(session.redirect_to_leaders(node.view()));
+  }
+  SECTION("this node has become the leader") {
+    node.leaders.led(three_racks::log, term{6}, node_id{2}, true);
+    CHECK_FALSE(session.redirect_to_leaders(node.view()));
+  }
+}
+
 TEST_CASE("read replicas: a partition that the follower has refused is forwarded for a moment",
           "[kafka]") {
   three_racks node{2};

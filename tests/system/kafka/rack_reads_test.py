@@ -127,7 +127,9 @@ class ThreeRacks(clusters.Test):
         others = [node for node in self.cluster if node is not follower]
         for other in others:
             self.between.line(follower.number, other.number).down()
-        wait_for(lambda: self.fetch(follower, open_offset, rack_of(follower))[0], equals=NOT_LEADER,
+        # franz-go stays with the follower unless the error names another node.
+        wait_for(lambda: self.fetch(follower, open_offset, rack_of(follower))[:2],
+                 lambda found: found in [(NOT_LEADER, other.number) for other in others],
                  seconds=WAIT_SECONDS)
         wait_for(lambda: all(self.fetch(node, open_offset, rack_of(follower))[2]
                              for node in others), seconds=WAIT_SECONDS)
