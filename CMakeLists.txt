@@ -1,9 +1,9 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 3.22...4.4) # Only the client library builds with less than 4.4.
 project(lance VERSION 0.6.0 LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # There are no modules to find.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Where files are compiled together (CMAKE_UNITY_BUILD), that many as one: what they include and
 # instantiate costs more than what they say. Names in anonymous namespaces are therefore used once per
@@ -35,6 +35,25 @@ if(LANCE_PROGRAMS OR LANCE_TESTS)
   set(LANCE_SERVER ON)
 else()
   set(LANCE_SERVER OFF)
+endif()
+
+# The client library is compiled into the programs of others, and packaged for Debian's own compilers.
+# So it stays C++20, and builds with g++ 12 and clang 14.
+set(CMAKE_CXX_STANDARD 20)
+if(LANCE_SERVER)
+  cmake_minimum_required(VERSION 4.4)
+  set(CMAKE_CXX_STANDARD 23)
+  set(oldest_compiler 16)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    set(oldest_compiler 22)
+  elseif(CMAKE_CROSSCOMPILING) # config/packages/README.md has the reason.
+    set(oldest_compiler 15)
+  endif()
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS oldest_compiler)
+    message(FATAL_ERROR "LANCE needs GCC 16 or clang 22, but ${CMAKE_CXX_COMPILER} has version "
+      "${CMAKE_CXX_COMPILER_VERSION}. ./dev setup can install them. The client library alone "
+      "(-DLANCE_PROGRAMS=OFF) needs only C++20.")
+  endif()
 endif()
 
 if(PROJECT_IS_TOP_LEVEL) # else the other project decides how it compiles
@@ -96,12 +115,9 @@ elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # it judges the code; clang only ha
     -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
     -Wold-style-cast
     -Wno-subobject-linkage) # takes files that are compiled as one for headers
-  # What only newer compilers than Debian 12's warn of stops no build.
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  # What only another compiler than the tested one warns of stops no build.
+  if(CMAKE_CXX_COMPILER_VERSION MATCHES "^16\\." AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     target_compile_options(lance_strict INTERFACE -Werror)
-    if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$") # g++ 12 warns of checked optionals.
-      target_compile_options(lance_strict INTERFACE -Wno-error=maybe-uninitialized)
-    endif()
   endif()
 endif()
 if(LANCE_SANITIZE)
@@ -121,13 +137,9 @@ if(LANCE_SANITIZE)
     endif()
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # g++ 12 takes instrumented code for uninitialised reads, and warns that the thread sanitizer does
+    # g++ takes instrumented code for uninitialised reads, and warns that the thread sanitizer does
     # not understand fences.
     add_compile_options(-Wno-maybe-uninitialized -Wno-tsan)
-  elseif(LANCE_SANITIZE MATCHES "address") # Tests ask for the macros of g++, which clang 19 lacks.
-    add_compile_definitions(__SANITIZE_ADDRESS__=1)
-  elseif(LANCE_SANITIZE MATCHES "thread")
-    add_compile_definitions(__SANITIZE_THREAD__=1)
   endif()
 endif()
 if(LANCE_PLANTS OR LANCE_SANITIZE)
@@ -213,6 +225,9 @@ endif()
 add_subdirectory(client)
 if(LANCE_SERVER)
   add_subdirectory(actors)
+  if(NOT LANCE_PRECOMPILE) # A precompiled header has one standard.
+    set_target_properties(lance_base lance_wire lance_client PROPERTIES CXX_STANDARD 20)
+  endif()
   # In position-independent code g++ inlines no exported function, unless it is told that no other
   # library replaces one. These libraries have the small functions on the way of each record.
   foreach(library runtime wire storage cluster shard actors)

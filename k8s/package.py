@@ -108,19 +108,25 @@ def libraries_of(programs: list[Path], system: Debian = THIS_MACHINE) -> Files:
     linked = system.ldd(programs)
     if missing := re.findall(r"(\S+) => not found", linked):
         sys.exit(f"package: these libraries are missing: {' '.join(missing)}")
-    return {"usr/" + path: system.root / "usr" / path
-            for path in re.findall(r"\s/(?:usr/)?(lib\S+) \(0x", linked)}
+    files: Files = {"usr/" + path: system.root / "usr" / path
+                    for path in re.findall(r"\s/(?:usr/)?(lib\S+) \(0x", linked)}
+    # The compiler's own C++ library takes the place of Debian's older one.
+    folder = next(path for path in files if path.endswith("/libc.so.6")).rpartition("/")[0]
+    for name, path in re.findall(r"(\S+) => (/(?!(?:usr/)?lib).+) \(0x", linked):
+        files[f"{folder}/{name}"] = Path(path)
+    return files
 
 
 def package_records(files: Files, system: Debian) -> Files:
     """The function returns the licences of the Debian packages, and their versions for scanners."""
     paths = [f"/{path.resolve().relative_to(system.root)}" for path in files.values()
-             if isinstance(path, Path)]
+             if isinstance(path, Path) and path.resolve().is_relative_to(system.root)]
     owners = system.query("--search", *paths, *(p.removeprefix("/usr") for p in paths))
     packages = set(re.findall(r"(?m)^([a-z0-9.+-]+)(?::\w+)?: /", owners)) | {"ca-certificates"}
     records: Files = {"var/lib/dpkg/status":
                       system.query("--status", *sorted(packages)).encode()}
     compiled_in = (HERE.parent / "config/packages/libraries").read_text().split()
+    compiled_in.append("libstdc++6")  # All versions of GCC's libraries have this licence.
     for root, names in ((THIS_MACHINE.root, compiled_in), (system.root, sorted(packages))):
         for name in names:
             records[f"usr/share/doc/{name}/copyright"] = root / f"usr/share/doc/{name}/copyright"

@@ -26,7 +26,7 @@ endif()
 # link stays optimised.
 # Clang compiles such code in a third of the time. The simulators stay with the product's compiler: the
 # two evaluate arguments in different orders, and a seed must repeat in ./dev sim.
-find_program(LANCE_TEST_CLANG clang++-19 DOC "Compiles the unit tests of an optimised build, or OFF")
+find_program(LANCE_TEST_CLANG clang++-22 DOC "Compiles the unit tests of an optimised build, or OFF")
 function(lance_unoptimized target)
   if(NOT CMAKE_BUILD_TYPE MATCHES "^Rel" OR LANCE_PLANTS OR LANCE_SANITIZE)
     return()
@@ -48,7 +48,7 @@ endfunction()
 
 # lance_python_test(<name> <file> LABELS <label>... [ARGS <word>...] [ALONE])
 # ALONE: the test judges memory or time, and must not share the machine with another test.
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.15 REQUIRED COMPONENTS Interpreter)
 function(lance_python_test name file)
   cmake_parse_arguments(arg "ALONE" "" "LABELS;ARGS" ${ARGN})
   if(arg_ALONE)

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Installs the pinned tools of the tests into build/tools. ./dev calls it after Debian's packages.
+# Installs the compilers and the pinned tools of the tests into build/tools.
+# ./dev calls it after Debian's packages.
 #
 #   install_tools.sh [TOOL...]    without a name, all that ./dev test needs
 #
@@ -31,21 +32,96 @@ apt_with() { # deb|deb-src suffix-of-the-suite apt-argument...
   apt-get "${options[@]}" "${@:3}"
 }
 
-# The tests need Go 1.26. From 1.21 on, Go downloads and verifies a newer toolchain. Debian 12 has
-# such a version only among its backports.
+# The machine's own GCC, CMake, Python, Node.js and Go are used if they are new enough.
+from_conda() { # folder what package...
+  command -v micromamba >/dev/null ||
+    { echo "LANCE needs $2. Install it, or install micromamba, which then fetches it."; return 1; }
+  rm -rf "${tools:?}/$1"
+  micromamba create -q -y -p "$tools/$1" -c conda-forge "${@:3}"
+}
+
+# Writes a script that calls a compiler. What it links finds the C++ library of GCC, except for the
+# packaged programs, which bring that library along.
+wrap_compiler() { # name gcc compiler option...
+  local library
+  library=$(dirname "$(readlink -f "$("$2" -print-file-name=libstdc++.so.6)")")
+  cat >"$tools/$1" <<SCRIPT
+#!/usr/bin/env bash
+[[ \$* == *'\$ORIGIN'* || \$* == *-static-libstdc++* ]] || set -- "\$@" -Wl,-rpath,${library@Q}
+exec $(printf '%q ' "${@:3}")"\$@"
+SCRIPT
+  chmod +x "$tools/$1"
+}
+
+# conda-forge's GCC comes without its own glibc here, and learns the folders of Debian's libraries.
+gcc_from_conda() { # folder what platform version machine package...
+  local gcc=$tools/$1/bin/$5-conda-linux-gnu-gcc
+  from_conda "$1" "$2" --no-deps {gcc_impl,gxx_impl,libgcc-devel,libstdcxx-devel}"_linux-$3=$4" \
+    {binutils_impl,ld_impl}"_linux-$3" "${@:6}"
+  { "$gcc" -dumpspecs && printf '*multilib:\n.:../lib:%s-linux-gnu ;\n\n' "$5"; } >specs
+  mv specs "$(dirname "$("$gcc" -print-libgcc-file-name)")/"
+}
+
+install_gcc() {
+  local name machine gcc
+  rm -f "$tools"/{cc,c++,gcc,g++}
+  ! is_present gcc || return 0
+  machine=$(uname -m) gcc=$tools/conda-gcc/bin/$(uname -m)-conda-linux-gnu
+  gcc_from_conda conda-gcc "GCC 16" "${machine/x86_64/64}" 16 "$machine" {libgcc,libstdcxx}=16
+  for name in cc c++ gcc g++; do wrap_compiler $name "$gcc-g++" "$gcc-$name" --sysroot=/; done
+}
+
+# config/packages/README.md says why this is not GCC 16.
+install_cross_gcc() {
+  local name gcc=$tools/conda-cross-gcc/bin/aarch64-conda-linux-gnu
+  gcc_from_conda conda-cross-gcc "a cross compiler for arm64" aarch64 15.2 aarch64 libgcc libstdcxx
+  for name in gcc g++; do wrap_compiler "arm64-$name" "$gcc-g++" "$gcc-$name"; done
+}
+
+gcc_folder() { dirname "$(readlink -f "$(env "$1" -print-libgcc-file-name)")"; } # compiler
+
+# Clang takes the C++ library of Debian's GCC unless it is given another.
+install_clang() {
+  local name
+  rm -f "$tools"/clang{,++}-22
+  ! is_present clang || return 0
+  for name in clang{,++}-22; do
+    wrap_compiler "$name" c++ "/usr/bin/$name" -Qunused-arguments "--gcc-install-dir=$(gcc_folder c++)"
+  done
+}
+
+install_cmake() {
+  rm -f "$tools"/{cmake,ctest}
+  ! is_present cmake || return 0
+  from_conda conda-cmake "CMake 4.4" cmake=4.4
+  ln -s conda-cmake/bin/{cmake,ctest} "$tools/"
+}
+
+install_python() {
+  rm -f "$tools/python3"
+  ! is_present python || return 0
+  from_conda conda-python "Python 3.15" python=3.15 pip
+  ln -s conda-python/bin/python3 "$tools/"
+}
+
+install_node() {
+  rm -f "$tools"/{node,npm,npx}
+  ! is_present node || return 0
+  from_conda conda-node "Node.js 26" nodejs=26
+  ln -s conda-node/bin/{node,npm,npx} "$tools/"
+}
+
+# From 1.21 on, Go downloads and verifies a newer toolchain.
 install_go() {
-  local go=go version package suffix= debians=1.24
+  local go=go
   rm -rf "$tools/go" "$tools/goroot"
-  version=$(go env GOVERSION 2>/dev/null || echo go0)
-  ! at_least go1.26 "$version" || return 0
-  if ! at_least go1.21 "$version"; then
-    ! grep -q '^12' /etc/debian_version || suffix=-backports debians=1.23
-    apt_with deb "$suffix" download golang-$debians-{go,src}
-    for package in *.deb; do dpkg-deb --extract "$package" .; done
-    go=$PWD/usr/lib/go-$debians/bin/go
+  ! is_present go || return 0
+  if ! at_least go1.21 "$(env go env GOVERSION)"; then
+    from_conda conda-go "Go 1.27" go-nocgo
+    go=$tools/conda-go/bin/go
   fi
-  cp -r "$(GOTOOLCHAIN=go1.27.3 "$go" env GOROOT)" "$tools/goroot"
-  chmod -R u+w "$tools/goroot"
+  cp -r "$(GOTOOLCHAIN=go1.27.5 "$go" env GOROOT)" "$tools/goroot"
+  chmod -R u+w "$tools/goroot" && rm -rf "$tools/conda-go"
   ln -s goroot/bin/go "$tools/go"
 }
 
@@ -62,14 +138,6 @@ files_of_module() { # module@version file... into build/tools/kubernetes
   (cd "$(go list -m -f '{{.Dir}}' "$1")" && install -m 644 "${@:2}" "$tools/kubernetes/")
 }
 
-# Playwright needs Node.js 20, and Debian 12 has 18. Playwright's wheel brings its own.
-install_node() {
-  rm -f "$tools/node"
-  ! at_least v20 "$(env node --version)" || return 0
-  python3 -m pip install -q --no-deps --no-compile --target . playwright==1.65.2
-  mv playwright/driver/node "$tools/"
-}
-
 # Other versions lay code out differently.
 install_clang_format() {
   pip_into format clang-format==14.0.6
@@ -84,15 +152,14 @@ install_prometheus() {
 }
 
 install_kustomize() {
-  command -v kubectl >/dev/null || go_install sigs.k8s.io/kustomize/kustomize/v5@v5.8.2
+  command -v kubectl >/dev/null || go_install sigs.k8s.io/kustomize/kustomize/v5@v5.8.3
 }
 
 install_helm() {
-  if micromamba create -q -y --always-copy -p "$PWD/helm" -c conda-forge kubernetes-helm=3.19; then
+  if micromamba create -q -y --always-copy -p "$PWD/helm" -c conda-forge kubernetes-helm=4; then
     mv helm/bin/helm "$tools/"
-  else # Helm's Makefile sets the version of Kubernetes for which charts are rendered; without it, 1.20.
-    go_install helm.sh/helm/v3/cmd/helm@v3.19.0 \
-      -X=helm.sh/helm/v3/pkg/{chartutil,lint/rules}.k8sVersionMinor=34
+  else
+    go_install helm.sh/helm/v4/cmd/helm@v4.3.3
   fi
 }
 
@@ -104,13 +171,13 @@ install_hadolint() {
 # The schemas of Kubernetes and of the Prometheus operator, and the default seccomp profile.
 install_schemas() {
   pip_into python kubernetes-validate==1.37.0
-  files_of_module github.com/prometheus-operator/prometheus-operator@v0.93.0 \
+  files_of_module github.com/prometheus-operator/prometheus-operator@v0.96.0 \
     jsonnet/prometheus-operator/{servicemonitors,prometheusrules}-crd.json
   files_of_module github.com/moby/profiles/seccomp@v0.3.0 default.json
 }
 
 install_cert_manager_schema() {
-  files_of_module github.com/cert-manager/cert-manager@v1.19.1 \
+  files_of_module github.com/cert-manager/cert-manager@v1.22.0 \
     deploy/crds/cert-manager.io_certificates.yaml
 }
 
@@ -135,8 +202,13 @@ install_docker() {
 
 is_present() { # tool
   case $1 in
-  go) at_least go1.26 "$(env go env GOVERSION)" ;;
-  node) at_least v20 "$(env node --version)" ;;
+  gcc) at_least 16 "$(env c++ -dumpversion)" ;;
+  cross_gcc) [ -x "$tools/arm64-g++" ] ;;
+  clang) [ "$(gcc_folder clang++-22)" = "$(gcc_folder c++)" ] ;;
+  cmake) at_least "cmake version 4.4" "$(env cmake --version | sed -n 1p)" ;;
+  python) at_least "Python 3.15" "$(env python3 --version)" ;;
+  go) at_least go1.27 "$(env go env GOVERSION)" ;;
+  node) at_least v26 "$(env node --version)" ;;
   kustomize) command -v kubectl || [ -x "$tools/kustomize" ] ;;
   prometheus) ls "$tools"/{prometheus,promtool} ;;
   schemas) ls "$tools/python" "$tools"/kubernetes/{default,{servicemonitors,prometheusrules}-crd}.json ;;
@@ -150,6 +222,7 @@ is_present() { # tool
 (($#)) || set -- go node clang_format prometheus kustomize helm hadolint schemas
 for tool; do
   recipe=$(declare -f "install_$tool") || { echo "install_tools.sh: there is no tool '$tool'" >&2; exit 2; }
+  [[ $recipe != *pip_into* ]] || recipe+=$(python3 --version | cut -d . -f -2)
   [ "$recipe" = "$(cat "$tools/installed/$tool" 2>/dev/null)" ] && is_present "$tool" && continue
   rm -f "$tools/installed/$tool"
   echo "installing $tool into build/tools"

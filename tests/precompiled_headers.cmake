@@ -6,8 +6,6 @@
 # library.
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 add_compile_options(-pthread)
-# The library of g++ 12 calls a function of its own that it has deprecated, and clang warns of that.
-add_compile_options(-Wno-deprecated-declarations)
 # The compiler cache takes such compilations only with these settings.
 if(LANCE_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros

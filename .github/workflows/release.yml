@@ -28,6 +28,10 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - name: Install micromamba, with which ./dev fetches the compilers that Debian 12 lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - name: Build the packages, images and chart
         run: |
           version=${GITHUB_REF_NAME#v}

@@ -43,6 +43,10 @@ jobs:
         with:
           fetch-depth: 0 # The linters check the changes since tests/checks/checked_commit.txt.
           persist-credentials: false
+      - name: Install micromamba, with which ./dev fetches the compilers that Debian 12 lacks
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - name: Restore the compiler cache
         id: cache
         uses: actions/cache/restore@v4

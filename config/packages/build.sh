@@ -12,12 +12,13 @@ programs=$PWD/build/package-programs # as deep as build/release, whose objects t
 client=$PWD/build/package-client
 jobs=${JOBS:-$(nproc)}
 machine=$(uname -m) architecture=$(dpkg --print-architecture 2>/dev/null || true)
-sysroot= toolchain=() isal_options=()
+sysroot= toolchain=() isal_options=() compiler=c++ debians_compiler=/usr/bin/g++
 runnable=$work/shared # The programs in this folder print the completions and the manual pages.
 if [ "${1:-}" = --cross ]; then
   out+=/arm64 work=$out/work programs+=-arm64 client+=-arm64 runnable=$work/emulated
   machine=aarch64 architecture=arm64 sysroot=$(readlink -m build/tools/arm64)
   toolchain=(-DCMAKE_TOOLCHAIN_FILE="$here/arm64/toolchain.cmake")
+  compiler=arm64-g++ debians_compiler=/usr/bin/aarch64-linux-gnu-g++
   isal_options=(host_cpu=aarch64 arch=aarch64 CC=aarch64-linux-gnu-gcc AR=aarch64-linux-gnu-ar)
 fi
 
@@ -67,7 +68,7 @@ configure_programs() { # option...: all that the previous call has set otherwise
 
 build() {
   # Stripped by the linker: debug information names this clone, and the build ID would cover it.
-  local lib linked="-s -Wl,-z,relro,-z,now"
+  local lib name linked="-s -Wl,-z,relro,-z,now"
   sources
   say "building libraries"
   cmake -S "$here/archives" -B "$work/archives" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -76,21 +77,27 @@ build() {
 
   say "building the programs and the client library"
   lib=$sysroot/usr/lib/$machine-linux-gnu
-  configure_programs --fresh -DCMAKE_EXE_LINKER_FLAGS="$linked" -DCMAKE_INSTALL_RPATH= \
-    -DOPENSSL_SSL_LIBRARY="$lib/libssl.so" -DOPENSSL_CRYPTO_LIBRARY="$lib/libcrypto.so"
-  cmake --build "$programs" -j "$jobs" --target lance lnc
-  install -D -t "$work/shared" "$programs/lance" "$programs/lnc"
+  # Debian's C++ library is older than the compiler. lnc contains the newer one. lance must share it
+  # with CAF, and finds it in ../lib/lance.
+  for name in libstdc++.so.6 libgcc_s.so.1; do
+    install -D -m 644 -t "$work/lib/lance" "$("$compiler" -print-file-name=$name)"
+    "$machine-linux-gnu-strip" --strip-unneeded "$work/lib/lance/$name"
+  done
+  rm -f "$programs/CMakeCache.txt"
+  for name in shared:so static:a; do # The tarball has OpenSSL too.
+    configure_programs -DCMAKE_EXE_LINKER_FLAGS="$linked" -DCMAKE_INSTALL_RPATH="\$ORIGIN/../lib/lance" \
+      -DOPENSSL_SSL_LIBRARY="$lib/libssl.${name#*:}" -DOPENSSL_CRYPTO_LIBRARY="$lib/libcrypto.${name#*:}"
+    cmake --build "$programs" -j "$jobs" --target lance
+    configure_programs -DCMAKE_EXE_LINKER_FLAGS="$linked -static-libstdc++ -static-libgcc" \
+      -DCMAKE_INSTALL_RPATH=
+    cmake --build "$programs" -j "$jobs" --target lnc
+    install -D -t "$work/${name%:*}" "$programs/lance" "$programs/lnc"
+  done
   [ -z "$sysroot" ] || "$here/arm64/emulate.sh" "$work/shared" "$runnable"
-  # For the tarball: OpenSSL too. Beside CAF, lance must share its C++ library, lnc need not.
-  configure_programs -DCMAKE_INSTALL_RPATH="\$ORIGIN/../lib/lance" \
-    -DOPENSSL_SSL_LIBRARY="$lib/libssl.a" -DOPENSSL_CRYPTO_LIBRARY="$lib/libcrypto.a"
-  cmake --build "$programs" -j "$jobs" --target lance
-  configure_programs -DCMAKE_EXE_LINKER_FLAGS="$linked -static-libstdc++ -static-libgcc" \
-    -DCMAKE_INSTALL_RPATH=
-  cmake --build "$programs" -j "$jobs" --target lnc
-  install -D -t "$work/static" "$programs/lance" "$programs/lnc"
 
+  # Programs of others link this library together with Debian's C++ library.
   cmake -S . -B "$client" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_UNITY_BUILD=ON \
+    -DCMAKE_C_COMPILER="${debians_compiler%g++}gcc" -DCMAKE_CXX_COMPILER="$debians_compiler" \
     -DLANCE_PROGRAMS=OFF -DCMAKE_SHARED_LINKER_FLAGS=-s -DCMAKE_INSTALL_PREFIX=/usr \
     -DCMAKE_INSTALL_LIBDIR:PATH="lib/$machine-linux-gnu" \
     -DCMAKE_INSTALL_DOCDIR=share/doc/liblance-client-dev "${toolchain[@]}" >/dev/null
@@ -137,6 +144,7 @@ debian_packages() { # version of Debian
   cp -r "$here/debian" "$place/"
   lance=$files/lance library=$files/liblance-client-dev
   install -D -t "$lance/usr/bin" "$work/shared/lance" "$work/shared/lnc"
+  cp -r "$work/lib" "$lance/usr/"
   shared_files "$lance/usr"
   install -D -m 644 -t "$lance/etc/lance" "$here/lance.toml"
   install -D -m 644 -t "$lance/usr/share/doc/lance" docs/*.md
@@ -144,7 +152,7 @@ debian_packages() { # version of Debian
   rm "$library/usr/share/doc/liblance-client-dev/LICENSE"
   cp CHANGELOG.md "$files/"
   unit /usr/bin/lance >"$place/debian/lance.service"
-  copyright >"$place/debian/copyright"
+  copyright libstdc++6 >"$place/debian/copyright"
   printf 'lance (%s~deb%s) stable; urgency=medium\n\n  * %s\n\n -- %s  %s\n' "$version" "$1" \
     "Built from this version's sources; changelog.gz lists the changes." \
     "$(sed -n 's/^Maintainer: //p' "$here/debian/control")" \
@@ -171,14 +179,14 @@ tarball_and_wheel() {
   rm -rf "$work/tarball" "$out"/*.tar.gz
   install -D -t "$root/bin" "$work/static/lance" "$work/static/lnc"
   # CAF, which distributions other than Debian's do not have in our version.
-  install -D -m 644 -t "$root/lib/lance" $(linked_libraries "$work/static/lance" |
-    sed -n 's/.* => \(.*\/lib\(caf_.*\|stdc++\|gcc_s\)\.so[.0-9]*\) .*/\1/p')
+  install -D -m 644 -t "$root/lib/lance" "$work"/lib/lance/* $(linked_libraries "$work/static/lance" |
+    sed -n 's/.* => \(.*\/libcaf_.*\.so[.0-9]*\) .*/\1/p')
   shared_files "$root"
   cp "$here/lance.toml" "$root/share/lance/"
   unit /usr/local/bin/lance >"$root/share/lance/lance.service"
   cp LICENSE CHANGELOG.md "$root/"
   cp -r docs "$root/"
-  copyright libssl-dev libstdc++-12-dev >"$root/COPYRIGHT"
+  copyright libssl-dev libstdc++6 >"$root/COPYRIGHT"
   tar -C "$work/tarball" --sort=name --owner=0 --group=0 --numeric-owner --mode=u+w,go=rX \
     --mtime="@$SOURCE_DATE_EPOCH" -c "$name" | gzip -n >"$out/$name.tar.gz"
   say "wheel"

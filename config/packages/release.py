@@ -25,7 +25,8 @@ NUMBERS = re.compile(r"(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)")
 UNRELEASED = "## [Unreleased]\n"
 LICENSE = "Apache-2.0"
 # Linked into the tarball's programs, or shipped beside them.
-ONLY_IN_TARBALL = ("libssl-dev", "libstdc++6", "libgcc-s1")
+ONLY_IN_TARBALL = ("libssl-dev",)
+OF_THE_COMPILER = ("libstdc++6", "libgcc-s1")
 PACKAGES = os.path.join("build", "packages")
 
 
@@ -132,6 +133,8 @@ def spdx_id(name: str) -> str:
 def contents(version: str) -> dict[str, object]:
     """The libraries in the programs, in the form of SPDX 2.3."""
     libraries = versions([*read(os.path.join(HERE, "libraries")).split(), *ONLY_IN_TARBALL])
+    gcc = subprocess.check_output(["c++", "-dumpfullversion"], text=True).strip()
+    libraries |= dict.fromkeys(OF_THE_COMPILER, gcc)
     commit = git("rev-parse", "HEAD")
     time = datetime.datetime.fromtimestamp(int(git("log", "-1", "--format=%ct")), datetime.UTC)
 

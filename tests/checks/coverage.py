@@ -43,11 +43,11 @@ def not_judged(source):
 def counted(build, root):
     """{file: ({line: reached}, {branch: reached})}, a branch being (line, column, which)."""
     data = os.path.join(build, "merged.profdata")
-    subprocess.run(["llvm-profdata-16", "merge", "-o", data,
+    subprocess.run(["llvm-profdata-22", "merge", "-o", data,
                     *glob.glob(os.path.join(build, "*.profraw"))], check=True)
     files = collections.defaultdict(lambda: ({}, {}))
     for program in PROGRAMS:
-        out = subprocess.run(["llvm-cov-16", "export", "-instr-profile", data,
+        out = subprocess.run(["llvm-cov-22", "export", "-instr-profile", data,
                               os.path.join(build, program), os.path.join(root, "cluster")],
                              check=True, capture_output=True).stdout
         for file in json.loads(out)["data"][0]["files"]:

@@ -23,9 +23,9 @@ from concurrent.futures import ThreadPoolExecutor
 import changes
 
 FOLDERS = ("runtime", "wire", "storage", "cluster", "config", "client", "actors")
-COMPILER = "clang++-19"
+COMPILER = "clang++-22"
 # The build reports warnings. Templates are instantiated once, and not in every header on top.
-FLAGS = ("-std=c++20", "-w", "-fpch-instantiate-templates", "-ferror-limit=5")
+FLAGS = ("-std=c++23", "-w", "-fpch-instantiate-templates", "-ferror-limit=5")
 # These are rough times for parsing a header, where one of ours takes 1. The first prefix counts.
 COSTS = {"<nlohmann/": 60, "<CLI/": 60, "<caf/": 25, "<": 3, "": 1}
 # Precompiling takes about as long as it saves in this many headers.

@@ -33,10 +33,6 @@ ONLY_SOURCES = "-clang-analyzer-*"
 # The analyzer leaves a function after this many steps. Large functions use up any budget, and its
 # default of 225,000 takes about twenty times as long for each of them.
 ANALYZER_STEPS = 10_000
-# The analyzer of clang 16 crashes on arithmetic with the std::bit_cast of a pointer. It sees a
-# plain cast instead.
-PRELUDE = ("#define __builtin_bit_cast(To, from) (__builtin_is_constant_evaluated()"
-           " ? __builtin_bit_cast(To, from) : *reinterpret_cast<const To*>(&from))\n")
 TOOLS = os.path.join("build", "tools", "lint")
 
 
@@ -102,6 +98,12 @@ def disguise(root: str, place: str, header: str) -> str:
     return f"{header}.cpp"
 
 
+def gcc_folder() -> pathlib.Path:
+    """Returns where clang finds the C++ library of the compiler that builds the programs."""
+    libgcc = subprocess.check_output(["c++", "-print-libgcc-file-name"], text=True)
+    return pathlib.Path(libgcc.strip()).resolve().parent
+
+
 def tidy(root: str, program: str, name: str, files: list[str]) -> str:
     """What clang-tidy finds in these files; nothing else.
 
@@ -116,15 +118,13 @@ def tidy(root: str, program: str, name: str, files: list[str]) -> str:
                         *(path for path in included if path.endswith(".cpp"))]
         source = pathlib.Path(place, f"UnifiedSource-{name}.cpp")
         source.write_text("".join(f'#include "{path}"\n' for path in included), encoding="utf-8")
-        prelude = pathlib.Path(place, "prelude.hpp")
-        prelude.write_text(PRELUDE, encoding="utf-8")
         wanted = "|".join(re.escape(path) for path in included)
         ran = run(root, [
             program, "--quiet", f"--config-file={root}/.clang-tidy",
             f"--header-filter=/({wanted})$", *([] if analyzed else [f"--checks={ONLY_SOURCES}"]),
-            str(source), "--", "-std=c++20", f"-I{place}", f"-I{root}",
+            str(source), "--", "-std=c++23", f"-I{place}", f"-I{root}",
             "-isystem/usr/include/fuse3", "-DLANCE_PLANTS=1", '-DLANCE_VERSION="0"',
-            f'-DLANCE_SOURCE_DIR="{root}"', "-include", str(prelude),
+            f'-DLANCE_SOURCE_DIR="{root}"', f"--gcc-install-dir={gcc_folder()}",
             "-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={ANALYZER_STEPS}"])
     if ran.returncode == 0:
         return ""

@@ -58,7 +58,9 @@ class Stage:
     def inside(self, script, user=None):
         """A shell's words in the root, with the kernel's file systems there."""
         mounts = ("mount -t proc proc proc && mount --rbind /dev dev && mount -t tmpfs tmpfs tmp && "
-                  "mount --bind /etc/resolv.conf etc/resolv.conf")
+                  "mount --bind /etc/resolv.conf etc/resolv.conf && "
+                  # Downloads trust what this machine trusts, which may include a proxy.
+                  "cp /etc/ssl/certs/ca-certificates.crt tmp/trusted.crt")
         if self.cache:
             os.makedirs(os.path.join(self.root, "cache"), exist_ok=True)
             mounts += f" && mount --bind {shlex.quote(self.cache)} cache"
@@ -68,7 +70,7 @@ class Stage:
         locale = {name: value for name, value in os.environ.items() if name.startswith(("LANG", "LC_"))}
         run(*NAMESPACES, "sh", "-c", f"{mounts} && exec {change}", cwd=self.root,
             env={"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
-                 "CCACHE_DIR": "/cache", **locale})
+                 "CCACHE_DIR": "/cache", "CURL_CA_BUNDLE": "/tmp/trusted.crt", **locale})
 
     def copy(self, words, stages):
         source = ROOT
@@ -100,7 +102,12 @@ def build(place, cache):
     for word, rest in steps:
         print("==", word, rest, flush=True)
         words = rest.split()
-        if word == "FROM":
+        if word == "FROM" and words[0].startswith("mambaorg/micromamba:"):
+            # The Dockerfile takes one program from that image, and this machine's stands in.
+            stage = stages[words[2]] = Stage(os.path.join(place, words[2]), None, cache)
+            os.makedirs(stage.path("/bin"))
+            shutil.copy2(shutil.which("micromamba"), stage.path("/bin"))
+        elif word == "FROM":
             empty = words[0] == "scratch"
             if not empty and RELEASE[words[0]] != "bookworm":
                 sys.exit(f"no Debian for {words[0]}")
@@ -127,8 +134,9 @@ def build(place, cache):
 def main():
     if os.geteuid() != 0 or subprocess.run([*NAMESPACES, "true"], check=False, capture_output=True).returncode:
         skip("root, and a right to make namespaces, are needed")
-    if not shutil.which("debootstrap"):
-        skip("debootstrap is missing")
+    for program in ("debootstrap", "micromamba"):
+        if not shutil.which(program):
+            skip(f"{program} is missing")
     if subprocess.run(["apt-get", "-qq", "update", "--print-uris"], check=False, capture_output=True).returncode:
         skip("apt does not work here")
     cache = subprocess.run(["ccache", "--get-config", "cache_dir"], check=False, capture_output=True,

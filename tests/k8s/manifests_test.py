@@ -298,8 +298,8 @@ class Image(harness.Test):
             cls.text = file.read()
 
     def test_it_has_the_files_and_settings_of_the_packaged_image(self):
-        _, build, final = self.text.split("\nFROM ")
-        self.assertIn("./dev build release lance lnc && python3 -B k8s/package.py", build)
+        *_, build, final = self.text.split("\nFROM ")
+        self.assertRegex(build, r"(?s)\./dev build release lance lnc .* -B k8s/package.py")
         config = dict(package.CONFIG)
         health = config.pop("Healthcheck")
         self.assertEqual(final.splitlines(), [

@@ -5,6 +5,7 @@ import functools
 import os
 import shutil
 import subprocess
+import sys
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -15,11 +16,13 @@ ALL_VALUES = ("--values", os.path.join(ROOT, "tests", "k8s", "all_values.yaml"),
               "--set-file", "monitoring.rules=" + os.path.join(ROOT, "config", "alerts.yml"))
 
 
+@functools.cache
 def yaml():
+    sys.path.append(os.path.join(TOOLS, "python"))  # kubernetes-validate brings PyYAML there.
     try:
         import yaml as found
     except ImportError:
-        raise unittest.SkipTest("python3-yaml is missing: ./dev setup installs it") from None
+        raise unittest.SkipTest("PyYAML is missing: ./dev setup installs it") from None
     return found
 
 

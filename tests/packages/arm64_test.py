@@ -57,10 +57,10 @@ class Packages(unittest.TestCase):
                 server = self.one(f"debian-{release}/lance_*_arm64.deb")
                 for package in (server, self.one(f"debian-{release}/liblance-*_arm64.deb")):
                     output_of("dpkg-deb", "--extract", package, root)
-                self.check_machine_code(root, "lance", "lnc")
+                self.check_machine_code(root, "lance", "lnc", "libstdc++.so.6")
                 self.assertTrue((root / "usr/lib/aarch64-linux-gnu/liblance_client.a").is_file())
                 depends = output_of("dpkg-deb", "--field", server, "Depends")
-                self.assertLessEqual({"libc6", "libssl3", "libstdc++6"},
+                self.assertLessEqual({"libc6", "libssl3"},
                                      set(re.findall(r"[\w.+:-]+", depends)))
                 self.assertIn("libcaf-core", depends)
                 self.assertNotIn("cross", depends)

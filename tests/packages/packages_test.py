@@ -134,7 +134,7 @@ class Server(Stories):
     def test_the_tool_needs_little(self):
         directory = os.path.join(self.place, "unpacked")
         subprocess.run(["dpkg-deb", "-x", one("debian-12/lance_*.deb"), directory], check=True)
-        allowed = GLIBC | {"libstdc++.so.6", "libgcc_s.so.1", "libssl.so.3", "libcrypto.so.3"}
+        allowed = GLIBC | {"libssl.so.3", "libcrypto.so.3"}
         self.assertEqual(needed(os.path.join(directory, "usr", "bin", "lnc")) - allowed, set())
 
 

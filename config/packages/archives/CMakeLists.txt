@@ -1,9 +1,10 @@
 # Libraries that Debian ships in shared form only, as archives: what the packaged programs link must not
 # differ between distributions. Compiled against the headers of the installed -dev packages.
 #   SOURCES: the unpacked upstream sources of libisal and prometheus-cpp
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(archives LANGUAGES CXX)
-set(CMAKE_CXX_STANDARD 17)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/lib")

@@ -1,8 +1,11 @@
 # CMake cross-compiles for arm64 with this file, against the libraries that sysroot.sh has unpacked.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+if(NOT CMAKE_CXX_COMPILER) # tests/install_tools.sh installs these two.
+  get_filename_component(tools "${CMAKE_CURRENT_LIST_DIR}/../../../build/tools" ABSOLUTE)
+  set(CMAKE_C_COMPILER "${tools}/arm64-gcc")
+  set(CMAKE_CXX_COMPILER "${tools}/arm64-g++")
+endif()
 get_filename_component(CMAKE_SYSROOT "${CMAKE_CURRENT_LIST_DIR}/../../../build/tools/arm64" REALPATH)
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -L "${CMAKE_SYSROOT}")
 
