@@ -156,7 +156,7 @@ class issuer_reader {
         texts.push_back(each.value_exact<std::string>().value_or(""));
     else
       texts.push_back(value.value_exact<std::string>().value_or(""));
-    if (std::ranges::count(texts, std::string{}) > 0)
+    if (std::ranges::contains(texts, std::string{}))
       reject(key.name, R"(must be a text that is not empty, or a list of such texts: ["a", "b"])");
   }
 

@@ -87,7 +87,7 @@ class listener_check {
     if (!values_.auth.enabled)
       reject(".protocol", "asks clients for a login: set auth.enabled = true");
     const bool has_plain =
-        mechanisms.empty() ? listener_.has_tls() : std::ranges::count(mechanisms, "PLAIN") != 0;
+        mechanisms.empty() ? listener_.has_tls() : std::ranges::contains(mechanisms, "PLAIN");
     if (has_users && !has_plain)
       reject(".jaas_file", "has users of PLAIN, which this listener does not offer: add \"PLAIN\" "
                            "to its mechanisms");

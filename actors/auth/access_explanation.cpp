@@ -16,7 +16,7 @@ struct access_question {
 
   /// The function only saves time: an entry of another identity would decide nothing.
   [[nodiscard]] bool may_concern(const std::string& identity) const {
-    return who.known() ? identity == "*" || std::ranges::count(who.identities, identity) > 0
+    return who.known() ? identity == "*" || std::ranges::contains(who.identities, identity)
                        : identity == cluster::anonymous_identity;
   }
 };

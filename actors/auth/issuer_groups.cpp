@@ -40,7 +40,7 @@ std::vector<std::string> shown_groups(const access_book& book, const client_logi
   for (const auto& each : login.groups) {
     if (groups.size() >= filled_up_to || !book.kafka_principals)
       break;
-    if (auto group = wire::group_identity(each); std::ranges::count(groups, group) == 0)
+    if (auto group = wire::group_identity(each); !std::ranges::contains(groups, group))
       groups.push_back(std::move(group));
   }
   return groups;

@@ -35,7 +35,7 @@ std::vector<std::string_view> sasl_mechanism_names(bool encrypted) {
 
 std::optional<runtime::scram_hash> only_scram_hash(std::span<const std::string_view> offered) {
   const auto has = [&](runtime::scram_hash hash) {
-    return std::ranges::count(offered, runtime::mechanism_name(hash)) > 0;
+    return std::ranges::contains(offered, runtime::mechanism_name(hash));
   };
   using enum runtime::scram_hash;
   if (has(sha_256) == has(sha_512))
@@ -45,7 +45,7 @@ std::optional<runtime::scram_hash> only_scram_hash(std::span<const std::string_v
 
 result<std::unique_ptr<sasl_mechanism>>
 make_sasl_mechanism(std::string_view name, std::span<const std::string_view> offered) {
-  if (std::ranges::count(offered, name) == 0)
+  if (!std::ranges::contains(offered, name))
     return fail(errc::unsupported);
   if (name == plain_mechanism_name)
     return std::make_unique<plain_mechanism>();

@@ -155,7 +155,7 @@ class claims_check {
     verdict_.login.user = issuer_.prefix + name;
     // Users may type any address into their profile, so no right may depend on an unverified one.
     if ((claim == "email" || issuer_.require.contains("email")) &&
-        std::ranges::count(values_or_none(claims_, "email_verified"), "false") > 0)
+        std::ranges::contains(values_or_none(claims_, "email_verified"), "false"))
       return "the token's e-mail address is not verified";
     return {};
   }
@@ -323,7 +323,7 @@ std::string token_type_refusal(const jwt& token, const config::issuer_section& i
       (events != nullptr && events->contains("http://schemas.openid.net/event/backchannel-logout")))
     return "the token reports a logout or another event: send an access token";
   if (!issuer.token_types.empty() &&
-      std::ranges::count(issuer.token_types, type, normalized_token_type) == 0)
+      !std::ranges::contains(issuer.token_types, type, normalized_token_type))
     return "the token's type (typ) is " + quoted_claim(token.type) +
            ", which auth.issuer.token_types does not list";
   if (issuer.bound_tokens == "refuse" && token.claims.contains("cnf"))

@@ -24,7 +24,7 @@ compaction_thread::client::~client() {
 bool compaction_thread::client::take_turn() {
   const std::lock_guard hold{thread_.mutex_};
   auto& turns = thread_.turns_;
-  if (std::ranges::count(turns, this) == 0)
+  if (!std::ranges::contains(turns, this))
     turns.push_back(this);
   return turns.front() == this;
 }

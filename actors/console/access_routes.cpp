@@ -78,7 +78,7 @@ bool may_create_some_topic(const request& asked) {
       static_cast<unsigned>(cluster::right::create) | static_cast<unsigned>(cluster::right::admin);
   return std::ranges::any_of(book.rules->rules(), [&](const cluster::access_rule& rule) {
     return (rule.rights & creating) != 0 &&
-           (rule.identity == "*" || std::ranges::count(asked.who.identities, rule.identity) > 0) &&
+           (rule.identity == "*" || std::ranges::contains(asked.who.identities, rule.identity)) &&
            std::ranges::any_of(
                rule.topics, [&](const std::string& each) { return asked.may(create_topic, each); });
   });

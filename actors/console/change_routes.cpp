@@ -148,7 +148,7 @@ void warn_of_drain(change_plan& plan, const wire::cluster_description& cluster, 
       }));
   const auto short_of_nodes =
       static_cast<std::uint64_t>(std::ranges::count_if(cluster.logs, [&](const auto& each) {
-        return each.replicas.size() > others && std::ranges::count(each.replicas, drained) > 0;
+        return each.replicas.size() > others && std::ranges::contains(each.replicas, drained);
       }));
   if (others == 0)
     plan.warnings.emplace_back("No other node is active, so no replica can move.");

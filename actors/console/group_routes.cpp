@@ -100,8 +100,7 @@ response answer_groups(const request& asked) {
   const auto topic = asked.text("topic");
   std::vector<const wire::group_symptoms*> chosen;
   for (const auto& [name, group] : seen.groups)
-    if (wire::contains_query(name, text) &&
-        (!topic || std::ranges::count(group.topics, *topic) > 0))
+    if (wire::contains_query(name, text) && (!topic || std::ranges::contains(group.topics, *topic)))
       chosen.push_back(&group);
   std::ranges::stable_sort(chosen, {}, [](const auto* each) {
     return std::min(each->status, wire::group_health::reading);
@@ -249,7 +248,7 @@ json holders_json(const request& asked, const wire::group_description& group,
       for (const auto partition : topic.partitions)
         if (held.size() < held_partitions_max && read.contains({topic.name, partition}))
           held.push_back(topic.name + "/" + std::to_string(partition));
-    const bool holds_offsets = std::ranges::count(each.groups, group.name) > 0;
+    const bool holds_offsets = std::ranges::contains(each.groups, group.name);
     if ((holds_offsets || !held.empty()) && rows.size() < group_transactions_max)
       rows.push_back(
           {{"id", each.id},
@@ -271,7 +270,7 @@ std::vector<client::problem> group_warnings(client::admin& server,
   std::vector<client::problem> found;
   for (const auto& [node, symptoms] : seen.nodes)
     for (const auto& each : symptoms.warnings)
-      if (node == group.coordinator && std::ranges::count(each.groups, group.name) > 0) {
+      if (node == group.coordinator && std::ranges::contains(each.groups, group.name)) {
         auto& made = found.emplace_back(client::warning_problem(each, now_ms));
         client::make_safe_to_paste(made);
         made.id = client::id_of(made);

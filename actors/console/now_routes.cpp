@@ -22,7 +22,7 @@ std::string_view node_state_word(const wire::cluster_node& node, const client::d
   for (const auto& row : wire::problem_kinds())
     for (const auto& each : seen.problems)
       if (!row.node_state.empty() && each.kind == row.word &&
-          std::ranges::count(each.nodes, node.id) > 0)
+          std::ranges::contains(each.nodes, node.id))
         return row.node_state;
   return "healthy";
 }

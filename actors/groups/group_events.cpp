@@ -235,8 +235,7 @@ bool group_log::is_open(const stored_event& event, std::uint64_t now_ms) const {
       return before < after && after <= now;
     };
     // The first commits of a consumer that assigns itself may have been taken for resets.
-    const bool has_consumer =
-        std::ranges::count(readers_.of(event.group), wire::unnamed_reader) > 0;
+    const bool has_consumer = std::ranges::contains(readers_.of(event.group), wire::unnamed_reader);
     return any_moved_partition(event, *group, repeats) ||
            (age_ms < skip_warning_ms && !has_consumer &&
             (event.truncated || (event.unread > 0 && any_moved_partition(event, *group, skips))));

@@ -32,8 +32,8 @@ bool keeps_advancing(std::span<const cluster::stored_event> events,
     if (event->kind != wire::group_event_kind::reset || event->repeated > 0 || event->undoes ||
         now_ms - std::min(now_ms, event->time_ms) >= quiet_ms ||
         (advances > 0 && std::prev(event)->time_ms > event->time_ms + apart_ms_max) ||
-        std::ranges::count(event->offsets, asked.offsets.front().at,
-                           [](const auto& each) { return each.former.at; }) == 0)
+        !std::ranges::contains(event->offsets, asked.offsets.front().at,
+                               [](const auto& each) { return each.former.at; }))
       break;
     fetched += event->unread == 0 && event->partial ? 1 : 0;
   }

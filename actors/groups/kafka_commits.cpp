@@ -25,7 +25,7 @@ error_code code_of_commit(const journal_writer::outcome& what, bool of_member) n
 bool needs_next_level(const wire::commit_classic_group_request& asked,
                       const runtime::formats_in_use* formats) {
   return runtime::level_of(formats) < runtime::unplaced_offsets_level &&
-         std::ranges::count(asked.offsets, wire::unplaced_offset, &wire::group_offset::offset) > 0;
+         std::ranges::contains(asked.offsets, wire::unplaced_offset, &wire::group_offset::offset);
 }
 
 } // namespace

@@ -225,7 +225,7 @@ void lag_events::look_at_retentions(findings& to, const lag_book::groups& groups
       for (const auto& group : groups) {
         const auto& name = group.view.group.name;
         const auto unread =
-            std::ranges::count(kept_groups, name) > 0 ? 0 : unread_before(group, kept);
+            std::ranges::contains(kept_groups, name) ? 0 : unread_before(group, kept);
         if (unread == 0 || group.habits.pace == cluster::group_pace::brief)
           continue;
         to.entries.emplace_back(

@@ -97,7 +97,7 @@ void follow_jump(cluster::gap_question& asked, cluster::gap_check& check,
                  const cluster::group_readers& readers, std::span<const wire::sent_range> sent) {
   auto begun = check.sample.lowest;
   for (const auto& each : sent)
-    if (each.first < each.end && std::ranges::count(readers.tags, each.reader) > 0)
+    if (each.first < each.end && std::ranges::contains(readers.tags, each.reader))
       begun = std::max(begun, each.first);
   if (begun == check.sample.lowest || begun > check.end)
     return;
@@ -110,8 +110,8 @@ bool has_fetched(const lag_slice::event& reset, cluster::gap_range skipped,
   const auto address_of = [](wire::reader_tag tag) { return static_cast<std::uint32_t>(tag); };
   cluster::gap_check fetched;
   for (const auto& each : sent)
-    if (std::ranges::count(reset.committers, address_of(each.reader), address_of) > 0 &&
-        std::ranges::count(reset.members, each.reader) == 0)
+    if (std::ranges::contains(reset.committers, address_of(each.reader), address_of) &&
+        !std::ranges::contains(reset.members, each.reader))
       cluster::add_read(fetched, {each.first, each.end});
   return cluster::without(skipped, fetched.read).empty();
 }

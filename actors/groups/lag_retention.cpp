@@ -81,7 +81,7 @@ retention_use worst_use(const watched_group& group, policies_by_topic& policies,
     if (use.used() < trend_from || use.used() <= worst.used())
       continue;
     answers = answers && add_topic_settings(at.topic, listed->second, server);
-    if (std::ranges::count(wire::kept_groups(policy.settings), group.view.group.name) == 0)
+    if (!std::ranges::contains(wire::kept_groups(policy.settings), group.view.group.name))
       worst = use;
   }
   return worst;

@@ -21,7 +21,7 @@ void keep_first(std::vector<Item>& items, std::size_t count) {
 
 client::group_lag subscribed_lag(const client::group_view& view) {
   const auto left = left_partitions(view.group);
-  if (std::ranges::count(left, true) == 0)
+  if (!std::ranges::contains(left, true))
     return client::total_lag(view);
   client::group_view subscribed;
   for (std::size_t i = 0; i < left.size(); ++i)

@@ -217,7 +217,7 @@ error_code group_log::join_mixed(const reply_address& to, const std::string& gro
   const auto topics = topics_of(member, topics_);
   const auto name = member.instance.value_or(member.id);
   // A waiting join may replace this member, or change its topics. Then the core has to decide.
-  const bool is_awaited = std::ranges::count(one.joining, name, &waiting_member::consumer) > 0;
+  const bool is_awaited = std::ranges::contains(one.joining, name, &waiting_member::consumer);
   if (seat != nullptr && !is_awaited && seat->topics == topics &&
       seat->session_timeout_ms == member.session_timeout_ms) {
     one.classic.put(std::move(member));

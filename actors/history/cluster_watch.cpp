@@ -87,7 +87,7 @@ void cluster_watch::tick(const leader_map& leaders, std::span<const peer> peers)
                 node_title(kept_.self()) + std::string{freeze_words} +
                     std::to_string(interval_ms / 1000) + " s"});
   std::erase_if(peers_, [&](const auto& each) {
-    return std::ranges::count(peers, each.first, &peer::id) == 0;
+    return !std::ranges::contains(peers, each.first, &peer::id);
   });
   const auto connected = std::ranges::count(peers, true, &peer::connected);
   for (const auto& each : peers)

@@ -66,7 +66,7 @@ partition_leader find_leader(const node_view& view, log_id log) {
     return {has_way ? std::optional{way.at == place::here ? view.self : way.node} : std::nullopt,
             heard};
   const auto last_term = report != nullptr ? std::optional{report->in_term} : std::nullopt;
-  if (std::ranges::count(replicas, view.self) > 0)
+  if (std::ranges::contains(replicas, view.self))
     return {std::nullopt, last_term};
   return {stand_in(view, way, replicas), last_term};
 }
@@ -85,7 +85,7 @@ partition_replicas find_replicas(const node_view& view, log_id log,
     const auto* node = connected_node(view, id);
     if (id == leader.node || node == nullptr || node->lags)
       return id == leader.node;
-    return reported ? std::ranges::count(report->in_sync, id) > 0 : by_readiness && node->started;
+    return reported ? std::ranges::contains(report->in_sync, id) : by_readiness && node->started;
   };
   partition_replicas found;
   found.all.reserve(placed.size());
@@ -99,7 +99,7 @@ partition_replicas find_replicas(const node_view& view, log_id log,
   }
   // During a move, Kafka lists the leaving replicas after the wanted ones.
   const auto add_leaving = [&](node_id id) {
-    if (std::ranges::count(placed, id) == 0 && is_in_sync(id)) {
+    if (!std::ranges::contains(placed, id) && is_in_sync(id)) {
       found.all.push_back(id.value);
       found.in_sync.push_back(id.value);
     }

@@ -87,7 +87,7 @@ void produce_calls::name_leader(call& to, broker leader, std::int32_t epoch) {
     return;
   to.partitions.back().leader = leader.id;
   to.partitions.back().leader_epoch = epoch;
-  if (std::ranges::count(to.leaders, leader.id, &broker::id) > 0)
+  if (std::ranges::contains(to.leaders, leader.id, &broker::id))
     return;
   count(to, sizeof leader + leader.host.size() + leader.rack.size());
   to.leaders.push_back(std::move(leader));

@@ -22,7 +22,7 @@ bool is_own_rack(const node_view& view, std::string_view rack) {
 std::int32_t wait_ms_in_rack(const node_view& view, std::string_view rack, std::int32_t wanted_ms) {
   constexpr std::int32_t wait_ms_max = 500; // Java and librdkafka ask for this time by default.
   const bool has_node =
-      !rack.empty() && std::ranges::count(view.nodes.list, rack, &nodes_seen::node::rack) > 0;
+      !rack.empty() && std::ranges::contains(view.nodes.list, rack, &nodes_seen::node::rack);
   return has_node ? std::min(wanted_ms, wait_ms_max) : wanted_ms;
 }
 
@@ -34,8 +34,8 @@ std::optional<node_id> find_read_replica(const node_view& view, log_id log, std:
   const auto serves = [&](const nodes_seen::node& node) {
     return node.rack == rack && node.id != view.self && node.connected && !node.relayed &&
            !node.lags && has_client_address(node.address_on(view.listener)) &&
-           std::ranges::count(report->in_sync, node.id) > 0 &&
-           std::ranges::count(view.leaders.replicas(log), node.id) > 0;
+           std::ranges::contains(report->in_sync, node.id) &&
+           std::ranges::contains(view.leaders.replicas(log), node.id);
   };
   const auto count = static_cast<std::uint32_t>(std::ranges::count_if(view.nodes.list, serves));
   // Several followers in one rack share the partitions.

@@ -272,7 +272,7 @@ task<topic_outcome<std::vector<setting>>> settings_of_resource(request_context& 
 std::size_t add_settings(request_context& node, const described_resource& resource,
                          std::vector<setting> all, described_result& to) {
   if (const auto& keys = resource.configuration_keys; keys && !keys->empty())
-    std::erase_if(all, [&](const auto& one) { return std::ranges::count(*keys, one.name) == 0; });
+    std::erase_if(all, [&](const auto& one) { return !std::ranges::contains(*keys, one.name); });
   std::size_t bytes = 0;
   to.configs.reserve(all.size());
   for (const auto& one : all) {

@@ -72,7 +72,7 @@ bool all_leaders_known(const node_view& view) {
 } // namespace
 
 bool is_change_by_stale_tables(const node_view& view, const request_head& head) {
-  return std::ranges::count(keys_of_changes, head.key) > 0 && view.tables != tables_status::current;
+  return std::ranges::contains(keys_of_changes, head.key) && view.tables != tables_status::current;
 }
 
 bool waits_for_link(const node_view& view, const request_head& head) {
@@ -87,8 +87,7 @@ tables_verdict judge_by_tables(const node_view& view, const request_head& head, 
   if (head.key == list_groups_request::api.key && view.tables != tables_status::incomplete &&
       !all_coordinators_known(view))
     return tables_verdict::wait;
-  if (view.tables == tables_status::current ||
-      std::ranges::count(keys_without_tables, head.key) > 0)
+  if (view.tables == tables_status::current || std::ranges::contains(keys_without_tables, head.key))
     return waits_for_link(view, head) ? tables_verdict::wait : tables_verdict::answer;
   // A client has to leave a node that is cut off, but NOT_COORDINATOR crashes librdkafka's admin
   // client, and stops its consumers.
@@ -103,7 +102,7 @@ tables_verdict judge_by_tables(const node_view& view, const request_head& head, 
   const auto& lease = view.topics.lease();
   const bool recent = now_ns >= lease.until_ns || now_ns < lease.since_ns + tables_wait_ns;
   return view.tables == tables_status::behind && recent &&
-                 std::ranges::count(keys_never_delayed, head.key) == 0
+                 !std::ranges::contains(keys_never_delayed, head.key)
              ? tables_verdict::wait
              : tables_verdict::answer;
 }

@@ -129,7 +129,7 @@ void settings_change::remove_all() {
 
 // A change of the policy's retention removes the setting that repeated it.
 void settings_change::remove(std::string_view name) {
-  if (std::ranges::count(inheritable_, name) > 0)
+  if (std::ranges::contains(inheritable_, name))
     wire::set(members_.settings, name, wire::inherit_value);
   else if (name == wire::retention_ms_setting)
     members_.max_age_secs = retention_s_;
@@ -227,7 +227,7 @@ std::vector<setting> settings_of(const wire::topic_policy& policy, std::uint64_t
 void set_inherited_sources(std::vector<setting>& all, const std::vector<std::string>& inherited,
                            bool has_defaults) {
   for (auto& each : all)
-    if (std::ranges::count(inherited, each.name) > 0)
+    if (std::ranges::contains(inherited, each.name))
       each.source = each.value == wire::find_setting(each.name)->default_value
                         ? setting_source::default_value
                         : setting_source::broker;

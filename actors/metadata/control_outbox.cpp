@@ -52,9 +52,7 @@ std::vector<std::byte> control_outbox::say(const wire::relay_states& states) {
   }
   if (!relay_)
     relay_ = waiting_relay{{}, states.relayed, {}};
-  const auto has_ended = [&](node_id node) {
-    return std::ranges::count(states.relayed, node) == 0;
-  };
+  const auto has_ended = [&](node_id node) { return !std::ranges::contains(states.relayed, node); };
   std::erase_if(relay_->always_relayed, has_ended);
   std::erase_if(relay_->logs, [&](const auto& each) { return has_ended(each.first); });
   relay_->head.reached = states.reached;

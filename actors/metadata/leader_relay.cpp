@@ -62,7 +62,7 @@ leader_relay::actions leader_relay::heard(node_id from, const wire::relay_states
   sender.reached.emplace(states.reached.begin(), states.reached.end());
   out.relayed_changed = reached_by_peers() != reached_before;
   std::erase_if(sender.gives, [&](const auto& each) {
-    return std::ranges::count(states.relayed, each.first) == 0;
+    return !std::ranges::contains(states.relayed, each.first);
   });
   for (const auto node : states.relayed)
     if (node != self_)

@@ -109,8 +109,8 @@ void metadata_actor::health_part::publish() {
 // The second of two nodes and a drained node get no vote in the internal logs, and wait for none.
 void metadata_actor::health_part::check_lag(std::uint64_t now_ns) {
   const auto& members = nodes_.journal_members();
-  const bool votes = !options_.alone && std::ranges::count(members.wanted, options_.self.id) > 0 &&
-                     std::ranges::count(members.mute, options_.self.id) == 0;
+  const bool votes = !options_.alone && std::ranges::contains(members.wanted, options_.self.id) &&
+                     !std::ranges::contains(members.mute, options_.self.id);
   const bool all_report = std::ranges::all_of(nodes_.present(), [this](node_id node) {
     return nodes_.formats_of(node) >= runtime::leader_states_level;
   });
@@ -217,7 +217,7 @@ wire::cluster_node metadata_actor::health_part::row_of(const cluster::node_row& 
     if (actor_.contents_.places.find(log) == nullptr)
       continue;
     row.leads += leader_of(log, here, now_ns) == node.id ? 1 : 0;
-    *row.votes += std::ranges::count(report.facts.voters, node.id) > 0 ? 1 : 0;
+    *row.votes += std::ranges::contains(report.facts.voters, node.id) ? 1 : 0;
   }
   return row;
 }
@@ -257,7 +257,7 @@ wire::cluster_log metadata_actor::health_part::internal_row(log_id log, const ch
     return std::ranges::find(members.mute, node) != members.mute.end();
   });
   for (const auto node : leader_.reports().damaged_on(log))
-    if (std::ranges::count(row.replicas, node) > 0)
+    if (std::ranges::contains(row.replicas, node))
       row.damaged.push_back(node);
   add_report(row);
   return row;
@@ -361,7 +361,7 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   // A node with a new disk learns the name of its cluster from nodes that still refuse it.
   const bool waits_to_be_accepted =
       nodes_.notes() && !options_.notes && !journal_.leader() && !journal_.complete() &&
-      std::ranges::count(nodes_.notes()->founders, options_.self.id) == 0;
+      !std::ranges::contains(nodes_.notes()->founders, options_.self.id);
   if (!nodes_.notes() || waits_to_be_accepted)
     facts.joins_at = options_.self.peer;
   else if (!options_.alone)
@@ -396,7 +396,7 @@ cluster::health_facts metadata_actor::health_part::facts(bool with_names) const 
   facts.internal.push_back(internal_row(meta_log, meta_name, 0));
   for (std::uint32_t number = 0; number < actor_.group_logs(); ++number)
     facts.internal.push_back(internal_row(group_log_at(number), groups_name, number));
-  const auto is_present = [&](node_id node) { return std::ranges::count(reporting, node) > 0; };
+  const auto is_present = [&](node_id node) { return std::ranges::contains(reporting, node); };
   for (const auto* rows : {&all.logs, &facts.internal})
     for (const auto& row : *rows) {
       if (row.leader || row.leaderless_secs >= report_patience_secs)

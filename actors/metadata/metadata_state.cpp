@@ -181,13 +181,13 @@ bool metadata_actor::state_part::lags_in_internal_logs(node_id node) {
     return false;
   bool all_reported = true;
   auto hidden = actor_.internal_logs();
-  if (std::ranges::count(actor_.leaders_.replicas(default_log), node) > 0)
+  if (std::ranges::contains(actor_.leaders_.replicas(default_log), node))
     hidden.push_back(default_log);
   for (const auto log : hidden) {
     const auto* report = actor_.leaders_.report_of(log);
     if (report == nullptr || !report->leads())
       all_reported = false;
-    else if (std::ranges::count(report->in_sync, node) == 0)
+    else if (!std::ranges::contains(report->in_sync, node))
       return true;
   }
   if (all_reported)
@@ -213,7 +213,7 @@ void metadata_actor::state_part::tell_nodes() {
   for (const auto node : relay_.relayed()) // The condition of such a node is not known.
     present.push_back({.id = node, .started = false, .relayed = true});
   for (const auto node : relay_.reached_by_peers())
-    if (std::ranges::count(present, node, &nodes_seen::node::id) == 0)
+    if (!std::ranges::contains(present, node, &nodes_seen::node::id))
       present.push_back({.id = node, .connected = false, .reached_by_peer = true});
   actor_.tell_nodes(present);
 }

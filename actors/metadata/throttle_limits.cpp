@@ -20,7 +20,7 @@ throttle_limits_of(node_id self, const cluster::topology& places,
     if (const auto* report = report_of(log);
         report != nullptr && report->leads() && report->leader != self)
       for (const auto replica : row.replicas)
-        if (std::ranges::count(report->in_sync, replica) == 0)
+        if (!std::ranges::contains(report->in_sync, replica))
           other_senders[replica].insert(report->leader);
   for (const auto& [node, row] : places.nodes())
     if (const auto rate = wire::rate_of(table, node, &wire::throttle_rates::follower);

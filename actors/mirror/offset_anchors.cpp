@@ -59,7 +59,7 @@ std::vector<wire::mirror_mark> anchor_difference(const anchor_table& table,
   for (const auto& [partition, anchors] : table) {
     const auto found = other.find(partition);
     for (const auto& each : anchors) {
-      if (found != other.end() && std::ranges::count(found->second, each) != 0)
+      if (found != other.end() && std::ranges::contains(found->second, each))
         continue;
       const auto key =
           wire::encode_mirror_call(anchor_key{partition.first, partition.second, each});

@@ -96,7 +96,7 @@ class surveyor {
     if (!topics)
       return tl::unexpected{topics.error()};
     own_id_ = hello->cluster;
-    if (std::ranges::count(hello->features, wire::remote_feature) > 0)
+    if (std::ranges::contains(hello->features, wire::remote_feature))
       tiering_ = cluster::mirror::tiering_support::possible;
     nodes_ = std::max(status->node_count, 1U);
     replicas_ = cluster::mirror::mirrored_replicas(*tables_).value_or(std::min(nodes_, 3U));
@@ -194,7 +194,7 @@ class surveyor {
       const wire::acl_filter applying{wire::acl_resource::topic, wire::acl_pattern::match, name};
       if (std::ranges::none_of(*acls, [&](const auto& each) { return matches(applying, each); }))
         open.push_back(name);
-      if (std::ranges::count(*acls, cluster::mirror::fence_of(name)) > 0)
+      if (std::ranges::contains(*acls, cluster::mirror::fence_of(name)))
         remark("topic " + name, "the source denies Write to User:*, as the fence of an earlier "
                                 "cut-over does. Remove that ACL before producers write there");
     }
@@ -486,7 +486,7 @@ survey_forwarding(const wire::ask_mirror_request& asked, const source_means& mea
         found.notes.size() == wire::mirror_link_notes_max)
       continue;
     const auto* route = source.route_of(name);
-    if (std::ranges::count(catalog->topics, name, &cluster::mirror::source_topic::name) == 0)
+    if (!std::ranges::contains(catalog->topics, name, &cluster::mirror::source_topic::name))
       found.notes.push_back({"topic " + name,
                              {wire::mirror_cause::not_listed, "the source does not list the topic"},
                              true});

@@ -52,7 +52,7 @@ bool accepts_copied_timestamps(const topic_directory& topics, log_id log,
   // The log's topic is searched only for the rare batch that the default limit refuses.
   return accepts({}) || std::ranges::any_of(topics.names(), [&](const auto& named) {
            const auto& topic = *topics.find(named.second);
-           return accepts(topic.rules.timestamps) && std::ranges::count(topic.logs, log) > 0;
+           return accepts(topic.rules.timestamps) && std::ranges::contains(topic.logs, log);
          });
 }
 

@@ -402,7 +402,7 @@ void client_logins::report_failure(const connection& of, std::string_view user,
   else if (user.empty())
     report("unknown_token", "the token is unknown, or was revoked");
   else if (book_->tokens.find(user) == nullptr &&
-           std::ranges::count(of.client.listener->users, user, &cluster::token_row::name) == 0)
+           !std::ranges::contains(of.client.listener->users, user, &cluster::token_row::name))
     report("unknown_user", "no user or token has this name");
   else
     report("wrong_password", "the password or token is not that of the user");

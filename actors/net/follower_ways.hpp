@@ -31,7 +31,7 @@ class follower_ways {
   /// Returns whether the follower on this node is asked for a log that another node leads.
   [[nodiscard]] bool is_served_here(const leader_map& leaders, log_id log) const {
     const auto* report = leaders.report_of(log);
-    return report != nullptr && std::ranges::count(report->in_sync, leaders.self()) > 0 &&
+    return report != nullptr && std::ranges::contains(report->in_sync, leaders.self()) &&
            !leaders.is_relayed(report->leader) && !refused_.contains(log);
   }
   /// The next fetch forwards this partition, however late it comes.

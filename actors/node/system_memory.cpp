@@ -100,7 +100,7 @@ std::vector<runtime::lane_options> node_memory::lanes(const config::config& valu
     options.use_uring = chosen.use_uring;
     options.capabilities = chosen.capabilities;
     options.submission_depth = static_cast<unsigned>(values.io.uring_sq_depth);
-    const bool network = std::ranges::count(chosen.plan.network_lanes, i) > 0;
+    const bool network = std::ranges::contains(chosen.plan.network_lanes, i);
     options.receive_buffers = network ? chosen.plan.memory.receive.count : 8;
     options.receive_buffer_bytes = chosen.plan.memory.receive.bytes;
     lanes.push_back(options);

@@ -69,7 +69,7 @@ void log_replica::doubt_reports(node_id peer) {
 void log_replica::take_report(node_id from, const cluster::read_report& what) {
   if (!leads_)
     return;
-  if (std::ranges::count(leads_->reporters, from) == 0)
+  if (!std::ranges::contains(leads_->reporters, from))
     leads_->reporters.push_back(from);
   if (what.reader == wire::unnamed_reader)
     log_.sent.doubt(what.end.value);
@@ -79,7 +79,7 @@ void log_replica::take_report(node_id from, const cluster::read_report& what) {
 
 bool log_replica::has_reports_until(std::uint64_t ns) {
   if (!leads_ || std::ranges::none_of(core().followers(), [&](const auto& view) {
-        return view.beats.answered_ns < ns && std::ranges::count(leads_->reporters, view.node) > 0;
+        return view.beats.answered_ns < ns && std::ranges::contains(leads_->reporters, view.node);
       }))
     return true;
   confirm_by_heartbeats(ns);

@@ -30,12 +30,12 @@ bool in_sync_replicas::update(const group_facts& group, std::uint64_t now_ns) {
                                const auto link = group.linked_ns.find(each.node);
                                return link == group.linked_ns.end() ||
                                       link->second > each.joined_ns ||
-                                      std::ranges::count(group.eligible, each.node) == 0;
+                                      !std::ranges::contains(group.eligible, each.node);
                              }) > 0;
   expects_more_ = false;
   for (const auto& follower : group.followers) {
     const auto link = group.linked_ns.find(follower.node);
-    if (link == group.linked_ns.end() || std::ranges::count(group.eligible, follower.node) == 0)
+    if (link == group.linked_ns.end() || !std::ranges::contains(group.eligible, follower.node))
       continue;
     const bool current = keeps_up(follower, group, link->second, now_ns);
     const auto known = std::ranges::find(followers_, follower.node, &member::node);

@@ -125,7 +125,7 @@ std::vector<candidate> log_replica::candidates() const {
     return std::ranges::find(wanted, each.node) - wanted.begin();
   });
   const auto stays = [&](const candidate& each) {
-    return std::ranges::count(wanted, each.node) > 0;
+    return std::ranges::contains(wanted, each.node);
   };
   const std::span staying{found.begin(), std::ranges::find_if_not(found, stays)};
   if (!staying.empty() && staying.front().node != wanted.front()) {
@@ -274,7 +274,7 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
   // A replica that is to be removed has to hand over even to a node without the bucket.
   const auto takes_lead = [&](node_id node) {
     const bool lacks_bucket = log_.needs_bucket() && shard_.tiering->failover().avoids(node) &&
-                              std::ranges::count(placed.wanted, shard_.options.groups.self) > 0;
+                              std::ranges::contains(placed.wanted, shard_.options.groups.self);
     return leads_->wished || (!lacks_bucket && !shard_.pace.is_busy(node, now_ns));
   };
   const auto least_ns =

@@ -168,7 +168,7 @@ bool log_replica::has_caught_up() const {
   if (internal && (log_.is_damaged() || core().stands_apart()))
     return true;
   const auto& log = core().log();
-  const bool leaves = !internal && std::ranges::count(log_.config.group.wanted, self) == 0;
+  const bool leaves = !internal && !std::ranges::contains(log_.config.group.wanted, self);
   return core().current() && (leaves || log.members.before(log.committed_end).members.votes(self));
 }
 
@@ -235,7 +235,7 @@ void log_replica::find_stable_end(storage::log& files) {
 
 void log_replica::receive(peer_message& heard) {
   // A lost node may be connected again with an empty disk: it has forgotten its votes.
-  if (has_losses_ && std::ranges::count(log_.config.group.losses.lost, heard.what.from) > 0)
+  if (has_losses_ && std::ranges::contains(log_.config.group.losses.lost, heard.what.from))
     return;
   if (const auto* report = std::get_if<cluster::read_report>(&heard.what.body)) [[unlikely]]
     return take_report(heard.what.from, *report);

@@ -100,8 +100,7 @@ std::uint64_t late_beginning(std::span<const wire::sent_range> sent, const group
              late.first < other.end;
     };
     if (!late.dropped && late.first < late.end && late.first <= position &&
-        std::ranges::count(readers.tags, late.reader) > 0 &&
-        std::ranges::any_of(sent, is_passed_by))
+        std::ranges::contains(readers.tags, late.reader) && std::ranges::any_of(sent, is_passed_by))
       latest = std::max(latest, late.first);
   }
   return latest;
@@ -113,7 +112,7 @@ void trace(gap_check& seen, const gap_question& asked, const group_readers& read
            std::span<const wire::sent_range> sent) {
   seen.traced = true;
   // Any reader may be the consumer that commits without being a member.
-  const bool is_anybody = std::ranges::count(readers.tags, wire::unnamed_reader) > 0;
+  const bool is_anybody = std::ranges::contains(readers.tags, wire::unnamed_reader);
   const gap_range asked_range{asked.sample.lowest,
                               asked.was_reset ? seen.end : asked.sample.position};
   const auto shared_end =
@@ -128,7 +127,7 @@ void trace(gap_check& seen, const gap_question& asked, const group_readers& read
       return wire::have_same_client_id(tag, each.reader);
     };
     if (each.first != each.end &&
-        (is_anybody || std::ranges::count(readers.tags, each.reader) > 0)) {
+        (is_anybody || std::ranges::contains(readers.tags, each.reader))) {
       // After a reset, the group may have dropped records that it had committed before.
       if (!each.dropped || asked.was_reset)
         add_read(seen, {std::max(range.first, shared_end), range.end});

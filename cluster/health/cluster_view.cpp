@@ -31,7 +31,7 @@ cluster_view::cluster_view(const health_facts& facts)
 }
 
 bool cluster_view::is_cut(node_id one, node_id other) const {
-  return std::ranges::count(cut_links_, std::pair{std::min(one, other), std::max(one, other)}) > 0;
+  return std::ranges::contains(cut_links_, std::pair{std::min(one, other), std::max(one, other)});
 }
 
 node_ids cluster_view::offline_of(const node_ids& some) const {

@@ -110,7 +110,7 @@ class cluster_look {
     // The cluster must not look healthy before all leaders have reported, because scripts then read
     // their rows. A lost node keeps it degraded anyway.
     const bool node_is_lost =
-        std::ranges::count(cluster_.nodes, wire::node_state::lost, &wire::cluster_node::state) > 0;
+        std::ranges::contains(cluster_.nodes, wire::node_state::lost, &wire::cluster_node::state);
     for (const auto* logs : {&cluster_.logs, &facts_.internal})
       for (const auto& log : *logs)
         if (!log.leader && !(node_is_lost && facts_.unreported.contains(log.log))) {

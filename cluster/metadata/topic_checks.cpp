@@ -205,7 +205,7 @@ std::vector<candidate> loaded_nodes(const topic_facts& facts) {
   std::vector<candidate> nodes;
   for (const auto& [id, row] : facts.places.nodes())
     if (takes_logs(row))
-      nodes.push_back({id, row.rack, 0, 0, std::ranges::count(facts.room.away, id) > 0});
+      nodes.push_back({id, row.rack, 0, 0, std::ranges::contains(facts.room.away, id)});
   for (const auto& [log, placed] : facts.places.logs())
     for (const auto node : placed.replicas)
       if (const auto at = std::ranges::find(nodes, node, &candidate::node); at != nodes.end()) {
@@ -297,7 +297,7 @@ topic_refusal refusal_of_change(errc code, const topic& row, const wire::topic_p
 std::vector<node_id> with_spare_nodes(const topology& places, std::vector<node_id> replicas,
                                       std::vector<node_id> spare) {
   const auto wanted = spare.size();
-  std::erase_if(spare, [&](node_id node) { return std::ranges::count(replicas, node) > 0; });
+  std::erase_if(spare, [&](node_id node) { return std::ranges::contains(replicas, node); });
   std::ranges::stable_partition(spare, [&](node_id node) {
     const auto& rack = places.find(node)->rack;
     return rack.empty() || std::ranges::none_of(replicas, [&](node_id assigned) {

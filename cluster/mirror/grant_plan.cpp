@@ -99,7 +99,7 @@ class grant_planner {
     const auto same = wider_.equal_range(entry->principal);
     return std::any_of(same.first, same.second, [&](const auto& each) {
       return !topics_under(*each.second, {&entry->name, 1}).empty() &&
-             std::ranges::count(narrowed_to(*each.second, entry->name), *entry) > 0;
+             std::ranges::contains(narrowed_to(*each.second, entry->name), *entry);
     });
   }
 

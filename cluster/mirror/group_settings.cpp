@@ -37,7 +37,7 @@ call_results<void> copy_group_settings(const std::string& link, std::span<const 
   for (const auto at : differing) {
     if (!state)
       copied[at] = tl::unexpected{state.error()};
-    else if (std::ranges::count(state->own, groups[at]) > 0)
+    else if (std::ranges::contains(state->own, groups[at]))
       continue;
     else if (can_store)
       copied[at] = target.set_group_config(groups[at], *there[at]);

@@ -64,7 +64,7 @@ void add_shorter_retention(std::vector<wire::mirror_note>& to, const std::string
   }
   const auto kept_there = wire::kept_groups(source);
   for (const auto& group : here.kept_groups)
-    if (renumber && deletes && std::ranges::count(kept_there, group) == 0)
+    if (renumber && deletes && !std::ranges::contains(kept_there, group))
       to.push_back(loss_note("the new copy of " + name + " lacks --keep-for " + group +
                              ", so retention would delete what that group has not read"));
 }

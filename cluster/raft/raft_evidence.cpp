@@ -31,7 +31,7 @@ bool raft::follows(node_id node, term in_term) const noexcept {
 
 void raft::term_confirmed(node_id node, term in_term, std::uint64_t asked_ns) noexcept {
   // A lost node may be connected again with an empty disk: it has forgotten its votes.
-  if (role_ == role::leader && term_ == in_term && std::ranges::count(losses_.lost, node) == 0)
+  if (role_ == role::leader && term_ == in_term && !std::ranges::contains(losses_.lost, node))
     replicator_.term_confirmed(node, asked_ns);
 }
 

@@ -87,7 +87,7 @@ bool raft::abstains() const {
   if (links_ == nullptr || planted(plant::resigner_never_campaigns))
     return true;
   const auto others = std::ranges::count_if(members().voters, [this](node_id node) {
-    return node != self_ && std::ranges::count(losses_.lost, node) == 0 &&
+    return node != self_ && !std::ranges::contains(losses_.lost, node) &&
            links_->state(node, at_.now_ns, chosen_.election_ns) != liveness::down;
   });
   return static_cast<std::size_t>(others) >= members().majority() && !others_have_failed();
@@ -123,7 +123,7 @@ void raft::replica_appeared(node_id node) {
 // support the leader for ever.
 bool raft::link_supports(const follower_view& view) const {
   const auto* link = links_ != nullptr ? links_->find(view.node) : nullptr;
-  if (link == nullptr || !link->resigns || std::ranges::count(losses_.lost, view.node) > 0)
+  if (link == nullptr || !link->resigns || std::ranges::contains(losses_.lost, view.node))
     return false;
   if (links_->state(view.node, at_.now_ns, chosen_.election_ns) == liveness::down)
     return false;
@@ -134,7 +134,7 @@ bool raft::link_supports(const follower_view& view) const {
 
 bool raft::majority_is_linked() const {
   const auto linked = std::ranges::count_if(members().voters, [this](node_id node) {
-    return node == self_ || (links_->is_up(node) && std::ranges::count(losses_.lost, node) == 0);
+    return node == self_ || (links_->is_up(node) && !std::ranges::contains(losses_.lost, node));
   });
   return static_cast<std::size_t>(linked) >= members().majority();
 }
@@ -145,7 +145,7 @@ bool raft::paces_beats() const noexcept {
   return links_ != nullptr && may_idle_ &&
          std::ranges::all_of(followers(), [this](const follower_view& view) {
            return !links_->is_up(view.node) ||
-                  (links_->vouches(view.node) && std::ranges::count(losses_.lost, view.node) == 0);
+                  (links_->vouches(view.node) && !std::ranges::contains(losses_.lost, view.node));
          });
 }
 

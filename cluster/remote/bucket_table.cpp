@@ -28,10 +28,10 @@ bool is_sound_bucket_entry(const auto& /*entry*/) {
 // A node is declared lost, or the log begins empty on a node that did not have it.
 bool loses_batches(const log_placement& before, const log_placement& after) {
   const auto is_newly_lost = [&](node_id node) {
-    return std::ranges::count(before.lost, node) == 0;
+    return !std::ranges::contains(before.lost, node);
   };
   const auto begins_empty = [&](node_id node) {
-    return !before.on(node) && std::ranges::count(after.created, node) > 0;
+    return !before.on(node) && std::ranges::contains(after.created, node);
   };
   return std::ranges::any_of(after.lost, is_newly_lost) ||
          std::ranges::any_of(after.replicas, begins_empty);
@@ -89,7 +89,7 @@ result<> bucket_table::apply_recovery(const bucket_entry& entry, const auto& is_
   if (const auto* continued = std::get_if<cluster_continued>(&entry)) {
     predecessors_.insert(continued->predecessor);
   } else if (const auto* epochs = std::get_if<epochs_skipped>(&entry)) {
-    if (std::ranges::count(skipped_, *epochs) == 0)
+    if (!std::ranges::contains(skipped_, *epochs))
       skipped_.push_back(*epochs);
   } else if (const auto* rewind = std::get_if<rewind_kept>(&entry)) {
     for (const auto& each : rewind->targets)

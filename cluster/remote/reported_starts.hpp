@@ -26,7 +26,7 @@ class reported_starts {
     const auto* const placed = places.find(next.key());
     wire::start_report merged{.log = next.key()};
     for (const auto& [from, report] : next.mapped())
-      if (placed != nullptr && std::ranges::count(placed->lost, from) == 0)
+      if (placed != nullptr && !std::ranges::contains(placed->lost, from))
         merge(merged, report);
     return merged;
   }

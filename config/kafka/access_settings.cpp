@@ -54,7 +54,7 @@ void take_bitnami_users(broker_settings& settings, listener_section& listener, b
   if (!inter_broker || !settings.has("inter.broker.password"))
     return;
   const auto name = settings.has("inter.broker.user") ? settings.take("inter.broker.user") : "user";
-  if (std::ranges::count(names, name) == 0)
+  if (!std::ranges::contains(names, name))
     add("inter.broker.user", {name, settings.take("inter.broker.password")});
 }
 
@@ -114,7 +114,7 @@ void translate_access(translation& to, const loaded& own, const node_listeners& 
       continue;
     uses_sasl = true;
     take_mechanisms(to, own, each);
-    if (std::ranges::count(each.mechanisms, "PLAIN") == 0)
+    if (!std::ranges::contains(each.mechanisms, "PLAIN"))
       continue;
     uses_plain = true;
     const auto file_key = "listener." + each.name + ".jaas_file";

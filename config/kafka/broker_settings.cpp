@@ -179,13 +179,13 @@ void broker_settings::reject(const std::string& name, const std::string& why) {
   take(name);
   constexpr std::size_t errors_max = 50; // The file may be of another kind altogether.
   auto sentence = subject(name) + ' ' + why;
-  if (errors.size() < errors_max && std::ranges::count(errors, sentence) == 0)
+  if (errors.size() < errors_max && !std::ranges::contains(errors, sentence))
     errors.push_back(std::move(sentence));
 }
 
 void broker_settings::note(const std::string& name, const std::string& what) {
   take(name);
-  if (auto sentence = subject(name) + ' ' + what; std::ranges::count(notices, sentence) == 0)
+  if (auto sentence = subject(name) + ' ' + what; !std::ranges::contains(notices, sentence))
     notices.push_back(std::move(sentence));
 }
 

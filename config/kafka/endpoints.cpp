@@ -42,7 +42,7 @@ std::vector<endpoint> take_endpoints(broker_settings& settings, const std::strin
     const auto parsed = parse_endpoint(each);
     if (!parsed)
       settings.reject(name, "must be a list of NAME://HOST:PORT, without quotes or a comment");
-    else if (std::ranges::count(all, parsed->name, &endpoint::name) != 0)
+    else if (std::ranges::contains(all, parsed->name, &endpoint::name))
       settings.reject(name, "has the listener " + parsed->name + " twice: rename one");
     else
       all.push_back(*parsed);
@@ -149,12 +149,12 @@ node_listeners translate_listeners(translation& to, const loaded& own, const loa
   if (settings.errors.size() > earlier_errors)
     return {};
   auto controllers = runtime::comma_list(upper_case(settings.take("controller.listener.names")));
-  if (controllers.empty() && std::ranges::count(advertised, "CONTROLLER", &endpoint::name) == 0)
+  if (controllers.empty() && !std::ranges::contains(advertised, "CONTROLLER", &endpoint::name))
     controllers.emplace_back("CONTROLLER");
 
   node_listeners nodes;
   for (const auto& each : bound) {
-    const bool of_controller = std::ranges::count(controllers, each.name) != 0;
+    const bool of_controller = std::ranges::contains(controllers, each.name);
     if (of_controller && (!in_cluster || each.name != controllers.front()))
       continue;
     auto& listener = of_controller ? nodes.controller : to.listeners.emplace_back();
@@ -170,7 +170,7 @@ node_listeners translate_listeners(translation& to, const loaded& own, const loa
         settings.origin_of(settings.first_of({"listener.security.protocol.map", "listeners"}));
   }
   for (const auto& each : advertised)
-    if (std::ranges::count(bound, each.name, &endpoint::name) == 0)
+    if (!std::ranges::contains(bound, each.name, &endpoint::name))
       settings.reject("advertised.listeners", "has " + each.name + ": add it to listeners");
   if (to.listeners.empty())
     settings.reject("listeners", "has no listener for clients: add one");

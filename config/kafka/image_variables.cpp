@@ -226,7 +226,7 @@ void read_image_variables(const load_request& request, broker_settings& to) {
                                      "STORAGE_FORMAT_ARGS"})
               : variable.starts_with(prefix) && !variable.substr(prefix.size()).starts_with("CFG_");
       if (!matches || is_service_variable(variable, text) ||
-          std::ranges::count(java_variables, std::string_view{variable}) > 0)
+          std::ranges::contains(java_variables, std::string_view{variable}))
         continue;
       const auto name = dotted(variable.substr(prefix.size()));
       // If these are empty, they keep records or withdraw permissions.

@@ -76,9 +76,9 @@ std::size_t translate_quorum(translation& to, const loaded& own, const std::stri
   if (id >= 0)
     to.set("node.id", std::to_string(id), id_name);
 
-  if (std::ranges::count(ids, -1) != 0)
+  if (std::ranges::contains(ids, -1))
     settings.reject(voters_name, "must be a list of ID@HOST:PORT");
-  else if (!ids.empty() && !has_own_id && std::ranges::count(ids, id) == 0)
+  else if (!ids.empty() && !has_own_id && !std::ranges::contains(ids, id))
     settings.reject(id_name, "must be one of the ids in controller.quorum.voters");
   if (ids.size() > 1) {
     to.set("replication.peers", peers, voters_name);

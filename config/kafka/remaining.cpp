@@ -104,9 +104,8 @@ void report_remaining(translation& to, const loaded& own) {
   }
   if (count > listed_settings_max)
     list += " and " + std::to_string(count - listed_settings_max) + " more";
-  const bool is_alone =
-      own.values.replication.peers.empty() &&
-      std::ranges::count(to.keys, "replication.peers", &translated_key::path) == 0;
+  const bool is_alone = own.values.replication.peers.empty() &&
+                        !std::ranges::contains(to.keys, "replication.peers", &translated_key::path);
   if (count > 0)
     settings.notices.push_back(
         list + ": ignored, these settings of Kafka have no effect here" +

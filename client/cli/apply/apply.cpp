@@ -134,7 +134,7 @@ class apply_run {
     const wire::topic_setting automatic{std::string{wire::retention_rule_setting},
                                         std::string{wire::automatic_rule}};
     if (std::ranges::none_of(wanted_.topics, [&](const auto& each) {
-          return std::ranges::count(each.second.policy.settings, automatic) > 0;
+          return std::ranges::contains(each.second.policy.settings, automatic);
         }))
       return {};
     const auto status = server_.cluster_status();

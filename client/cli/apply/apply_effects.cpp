@@ -67,7 +67,7 @@ std::string fields_left_over(const wire::topic_policy& entry, wire::topic_policy
   const auto expected = effective_fields(fresh);
   std::string text;
   for (const auto& field : effective_fields(std::move(topic)))
-    if (std::ranges::count(expected, field) == 0 &&
+    if (!std::ranges::contains(expected, field) &&
         (compares_limits || !field.first.starts_with("max_")))
       text += (text.empty() ? "" : ", ") + field.first + " = " + field.second;
   return text;

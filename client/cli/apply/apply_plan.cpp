@@ -61,7 +61,7 @@ void plan_inherited(const wire::topic_policy& wanted, const std::vector<std::str
       change.max_age_secs = wanted.max_age_secs;
     else if (name == wire::retention_bytes_setting)
       change.max_bytes = wanted.max_bytes;
-    else if (std::ranges::count(wanted.settings, name, &wire::topic_setting::name) > 0)
+    else if (std::ranges::contains(wanted.settings, name, &wire::topic_setting::name))
       wire::set(change.settings, name, wire::value_of(wanted.settings, name));
     else
       std::erase(change.settings, wire::topic_setting{name, {}});
@@ -316,7 +316,7 @@ class apply_planner {
     for (const auto& pattern : rule.topics)
       name += " " + pattern;
     const bool administers = (rule.rights & static_cast<unsigned>(cluster::right::admin)) != 0 &&
-                             std::ranges::count(rule.topics, "*") > 0;
+                             std::ranges::contains(rule.topics, "*");
     const auto line = from.rules.at({rule.identity, rule.topics.front()}).line;
     add(stage_of_grant(rule.identity, administers, action), {action, apply_kind::rule, name, line})
         .request = action == create ? wire::access_change{facts} : wire::withdrawn_rights{facts};

@@ -82,7 +82,7 @@ class entry_reader {
   void expect_keys(const std::vector<std::string>& keys, std::size_t required) {
     for (const auto& [key, value] : table_) {
       const std::string name{key.str()};
-      if (std::ranges::count(keys, name) > 0)
+      if (std::ranges::contains(keys, name))
         continue;
       const auto meant = runtime::nearest(name, keys);
       reject(value, "unknown key '" + name + "'; " +
@@ -243,7 +243,7 @@ void read_topic_entry(entry_reader& entry, manifest& into) {
     entry.reject(*settings, "settings has to be a table, such as { cleanup.policy = \"compact\" }");
   take_kafka_size(policy.settings);
   if (policy.compact.value_or(false) && !wire::is_compacted(policy.settings) &&
-      std::ranges::count(policy.settings, "cleanup.policy", &wire::topic_setting::name) > 0)
+      std::ranges::contains(policy.settings, "cleanup.policy", &wire::topic_setting::name))
     entry.reject("compact", "compact = true needs a cleanup.policy with compact, or none");
   const auto name = entry.text("name");
   if (!name)

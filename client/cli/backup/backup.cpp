@@ -268,7 +268,7 @@ class backup_command {
     wire::topic_info unnamed;
     unnamed.name = default_topic;
     listed->insert(listed->begin(), unnamed);
-    const bool hides_topics = std::ranges::count(hidden_, "topics") > 0;
+    const bool hides_topics = std::ranges::contains(hidden_, "topics");
     if (auto seen = hides_topics ? require_saved_topics(*listed) : tried<>{}; !seen)
       return seen;
     for (const auto& name : options_.except)

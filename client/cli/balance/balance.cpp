@@ -109,7 +109,7 @@ class balance_run {
     if (!ready)
       return tl::unexpected{ready.error()};
     std::erase_if(drain_, [&](node_id node) {
-      const bool unknown = std::ranges::count(cluster_.nodes, node, &wire::cluster_node::id) == 0;
+      const bool unknown = !std::ranges::contains(cluster_.nodes, node, &wire::cluster_node::id);
       if (unknown)
         shared_.complain("the cluster has no node " + std::to_string(node.value) + " to drain");
       return unknown;

@@ -78,12 +78,8 @@ class balance_planner {
     std::int64_t bytes = 0;
     std::vector<std::size_t> replicas{};
     std::vector<std::size_t> original{};
-    [[nodiscard]] bool has(std::size_t node) const {
-      return std::ranges::count(replicas, node) > 0;
-    }
-    [[nodiscard]] bool had(std::size_t node) const {
-      return std::ranges::count(original, node) > 0;
-    }
+    [[nodiscard]] bool has(std::size_t node) const { return std::ranges::contains(replicas, node); }
+    [[nodiscard]] bool had(std::size_t node) const { return std::ranges::contains(original, node); }
     [[nodiscard]] bool moves() const { return !std::ranges::is_permutation(replicas, original); }
   };
   struct load {

@@ -45,7 +45,7 @@ tried<> check_remaining_nodes(const wire::cluster_description& cluster, std::siz
     if (log.replicas.size() > remaining && (log.topic != default_topic || log.end.value > 0))
       topics.insert(log.topic);
     for (const auto node : log.replicas)
-      if (std::ranges::count(cluster.nodes, node, &wire::cluster_node::id) == 0)
+      if (!std::ranges::contains(cluster.nodes, node, &wire::cluster_node::id))
         return gives_up(exit_code::unavailable,
                         "topic '" + log.topic + "' waits for node " + std::to_string(node.value) +
                             ", which is not in the cluster: see lnc cluster status");
@@ -65,7 +65,7 @@ tried<> check_majorities(const wire::cluster_description& cluster) {
   for (const auto& log : cluster.logs) {
     const auto& voters = log.voters.empty() ? log.replicas : log.voters;
     const auto connected = std::ranges::count_if(cluster.nodes, [&](const auto& node) {
-      return node.connected && std::ranges::count(voters, node.id) > 0;
+      return node.connected && std::ranges::contains(voters, node.id);
     });
     if (static_cast<std::size_t>(connected) <= voters.size() / 2)
       names.push_back(log.topic + "/" + std::to_string(log.partition));
@@ -190,7 +190,7 @@ tried<balance_proposal> propose_balance(const wire::cluster_description& cluster
       continue;
     partition_move move{log.log, log.replicas, {log.topic, log.partition, planned[at].replicas}};
     for (const auto node : planned[at].replicas)
-      move.copied_bytes += std::ranges::count(log.replicas, node) == 0 ? planned[at].bytes : 0;
+      move.copied_bytes += !std::ranges::contains(log.replicas, node) ? planned[at].bytes : 0;
     proposal.moves.push_back(std::move(move));
   }
   if (const auto fits = check_disk_space(proposal, sizes); !fits)

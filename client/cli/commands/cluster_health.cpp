@@ -68,7 +68,7 @@ void show_warnings(context& shared, const diagnosis& seen) {
   for (const auto& each : seen.problems) {
     // The finding on an open transaction does not know whether it is overdue.
     const bool printed =
-        std::ranges::count(seen.findings, each.kind, &wire::finding::kind) > 0 &&
+        std::ranges::contains(seen.findings, each.kind, &wire::finding::kind) &&
         (each.kind != "transaction_open" || each.severity == problem_severity::advice);
     if (each.severity == problem_severity::advice && !printed &&
         wire::problem_kind_of(each.kind).listed)

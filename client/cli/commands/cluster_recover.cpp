@@ -26,7 +26,7 @@ namespace {
 constexpr std::chrono::milliseconds startup_wait{5'000};
 
 bool is_among(const std::vector<node_id>& nodes, node_id node) {
-  return std::ranges::count(nodes, node) > 0;
+  return std::ranges::contains(nodes, node);
 }
 
 void add_running_nodes(wire::move_replicas_request& to, const wire::cluster_log& log,

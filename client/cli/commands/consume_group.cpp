@@ -223,13 +223,13 @@ class group_reading {
       return false;
     const auto told = coordinator_.describe(options_.group);
     if (!told ||
-        std::ranges::count(told->members, reader_.member(), &wire::group_member_info::name) == 0 ||
+        !std::ranges::contains(told->members, reader_.member(), &wire::group_member_info::name) ||
         std::ranges::any_of(told->partitions, [&](const wire::group_partition_info& each) {
           return each.owner == reader_.member() || each.target == reader_.member();
         }))
       return false;
-    if (std::ranges::count(told->partitions, options_.topic, &wire::group_partition_info::topic) ==
-        0) {
+    if (!std::ranges::contains(told->partitions, options_.topic,
+                               &wire::group_partition_info::topic)) {
       problem_ = failure{errc::topic_not_found, false, {}, options_.topic, "it was deleted"};
       return true;
     }
@@ -249,8 +249,8 @@ class group_reading {
       return;
     next_look_ns_ = now + missing_look_ns;
     const auto told = coordinator_.describe(options_.group);
-    if (!told || std::ranges::count(told->partitions, options_.topic,
-                                    &wire::group_partition_info::topic) != 0)
+    if (!told ||
+        std::ranges::contains(told->partitions, options_.topic, &wire::group_partition_info::topic))
       return;
     missed_ = true;
     shared_.notice("topic '" + options_.topic +

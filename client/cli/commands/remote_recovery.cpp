@@ -135,7 +135,7 @@ exit_code run_settlement(context& shared, const recovery_options& options, bool 
   const auto& listed = options.all ? pending->groups : options.groups;
   const std::set<std::string> names{listed.begin(), listed.end()};
   for (const auto& name : options.groups)
-    if (std::ranges::count(pending->groups, name) == 0) {
+    if (!std::ranges::contains(pending->groups, name)) {
       shared.complain(
           "consumer group '" + printable_in_line(name) +
           "' awaits no decision, so nothing was changed: see lnc remote rewind --all --dry-run");

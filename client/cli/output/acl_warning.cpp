@@ -38,9 +38,9 @@ std::string stopped_users_text(admin& server, const wire::acl& entry, const std:
                                   !runtime::address_matches(entry.host, each.key.address)))
       continue;
     auto user = wire::principal_of(each.key.identity.substr(each.key.identity.rfind(' ') + 1));
-    if (std::ranges::count(each.groups, group) > 0)
+    if (std::ranges::contains(each.groups, group))
       members.insert(std::move(user));
-    else if (std::ranges::count(each.groups, wire::unknown_groups_identity(prefix)) > 0)
+    else if (std::ranges::contains(each.groups, wire::unknown_groups_identity(prefix)))
       unknown.insert(std::move(user));
   }
   std::string text;
@@ -73,7 +73,7 @@ std::string warning_of_group_denial(admin& server, const wire::acl& entry) {
                ? ""
                : subject + " lacks the prefix of an issuer, as in Group:sso:" + name +
                      ", so it may match no client";
-  if (std::ranges::count(prefixes, prefix) == 0)
+  if (!std::ranges::contains(prefixes, prefix))
     return subject +
            " matches no client: it lacks the prefix of an issuer with groups_claim, as in Group:" +
            prefixes.front() + name;
@@ -95,7 +95,7 @@ std::string warning_of_principal(admin& server, const wire::acl& entry) {
     return {};
   // The node may have answered the first Hello before it had loaded the state of its cluster.
   if (const auto hello = server.hello();
-      hello && std::ranges::count(hello->features, cluster::kafka_principals_feature) > 0)
+      hello && std::ranges::contains(hello->features, cluster::kafka_principals_feature))
     return {};
   return "ACL " + cluster::acl_arguments(entry) +
          " matches no client in this cluster: subjects and groups need a finished upgrade to "

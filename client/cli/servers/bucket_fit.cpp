@@ -14,7 +14,7 @@ outcome<> fit_to_bucket(const context& shared, admin& server, const std::string&
   const auto hello = server.hello();
   if (!hello)
     return tl::unexpected{hello.error()};
-  if (std::ranges::count(hello->features, wire::remote_feature) > 0)
+  if (std::ranges::contains(hello->features, wire::remote_feature))
     return {};
   std::erase_if(policy.settings,
                 [](const auto& each) { return each.name == wire::remote_enable_setting; });

@@ -22,7 +22,7 @@ CLI::Option* option_of(CLI::App& app, std::string_view key) {
 
 // On the command line: a variable alone does not count.
 bool is_given(CLI::App& app, std::string_view key) {
-  return std::ranges::count(app.parse_order(), option_of(app, key)) > 0;
+  return std::ranges::contains(app.parse_order(), option_of(app, key));
 }
 
 // --- variables beside a context ------------------------------------------------------------------
