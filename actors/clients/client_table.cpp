@@ -10,7 +10,8 @@ namespace lance::actors {
 
 namespace {
 
-const runtime::clock& clock_of_clients() noexcept {
+// Where this is inlined, g++ 16 guesses that the clock is a manual_clock, and warns of its size.
+[[gnu::noinline]] const runtime::clock& clock_of_clients() noexcept {
   static const runtime::real_clock clock;
   return clock;
 }

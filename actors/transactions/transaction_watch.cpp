@@ -67,9 +67,7 @@ void transaction_watch::publish(runtime::metric_set& metrics) {
   auto& worst = ended.stuck.count > 0 ? ended.stuck : ended.long_open;
   const std::lock_guard lock{mutex_};
   habits_ = std::move(ended.habits);
-  held_.reset();
-  if (worst.count > 0)
-    held_ = std::move(worst);
+  held_ = worst.count > 0 ? std::optional{std::move(worst)} : std::nullopt;
 }
 
 std::optional<wire::held_transaction> transaction_watch::held() const {

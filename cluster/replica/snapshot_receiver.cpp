@@ -45,9 +45,10 @@ void snapshot_receiver::begin(held_rebase wanted, const storage::compacted_list*
     (lacked.erase(name_of(each)) > 0 ? finished_ : unwanted).push_back(each);
 
   missing_.clear();
-  rows_.reset();
   if (held_.start.remote)
     rows_.emplace(*environment_.door, directory_, held_.start);
+  else
+    rows_.reset();
   std::uint64_t bytes = 0;
   for (const auto& each : held_.list.files)
     if (lacked.contains(name_of(each))) {

@@ -83,9 +83,10 @@ class stepwise {
   template <class T>
   std::size_t begin_list(std::optional<std::vector<T>>& list) {
     const auto count = io_.begin_list(true);
-    list.reset();
     if (count)
       list.emplace().reserve(*count);
+    else
+      list.reset();
     return count.value_or(0);
   }
   template <class T>

@@ -136,9 +136,9 @@ void tell_of_compaction(const context& shared, const wire::topic_info& now,
     for (const auto& each : topic->partitions)
       if (each.compaction && each.compaction->state == wire::compaction_state::grace)
         when = "in " + spell_seconds(each.compaction->due_in_secs);
-  const auto undo = wire::is_compacted(before.settings)
-                        ? set_topic_command(now.name, "--no-compact")
-                        : command_to_undo(now.name, before, {.settings = {{"cleanup.policy", {}}}});
+  auto undo = set_topic_command(now.name, "--no-compact");
+  if (!wire::is_compacted(before.settings))
+    undo = command_to_undo(now.name, before, {.settings = {{"cleanup.policy", {}}}});
   warn_of_loss(shared, "all values but the newest of each key in topic '" + now.name + "'" + size +
                            ", " + when + "; this keeps them: " + undo);
 }
