@@ -7,4 +7,4 @@ clang=()
 until [ "$1" = -- ]; do clang+=("$1") && shift; done
 # Clang's groups of warnings are wider than those of g++ with the same names.
 exec "${clang[@]}" "${@:3}" -Qunused-arguments -Wno-unknown-warning-option -Wno-sign-conversion \
-  -Wno-missing-field-initializers -Wno-deprecated-declarations
+  -Wno-missing-field-initializers -Wno-c2y-extensions # Catch2 uses __COUNTER__.
