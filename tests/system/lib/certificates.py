@@ -29,7 +29,9 @@ class Certificates:
     def authority(self, name):
         self._run("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                   "-keyout", self.path(name + ".key"), "-out", self.path(name + ".crt"), "-days",
-                  "30", "-subj", "/CN=" + name)
+                  "30", "-subj", "/CN=" + name,
+                  # Python's default context rejects an authority without this extension.
+                  "-addext", "keyUsage=critical,digitalSignature,keyCertSign,cRLSign")
         return name
 
     def make(self, name, issuer, names="DNS:localhost,IP:127.0.0.1", begin=None, end=None,
