@@ -54,6 +54,9 @@ public class OldClient {
       found.put("sasl.jaas.config",
           "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"" + user
               + "\" password=\"" + System.getenv("KAFKA_PASSWORD") + "\";");
+      // The launcher compiles this class on demand. The client 0.11 lacks its interface.
+      if (!AppInfoParser.getVersion().startsWith("0."))
+        found.put("sasl.client.callback.handler.class", Class.forName("PlainCallbacks"));
     }
     return found;
   }
