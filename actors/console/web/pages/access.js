@@ -197,7 +197,7 @@ const COLUMNS = {
   ],
 };
 
-/** @param {keyof LISTS} list @param {string} [q] @returns {Child} */
+/** @param {keyof typeof LISTS} list @param {string} [q] @returns {Child} */
 function entries(list, q) {
   const everyMs = list === "quotas" ? QUOTAS_REFRESH_MS : REFRESH_MS;
   return loaded(poll(`access/${list}`, { q, ...paging() }, everyMs), (page) => [
@@ -218,7 +218,7 @@ function entries(list, q) {
 
 /** @param {Params} params */
 export function accessPage(params) {
-  const list = /** @type {keyof LISTS} */ (
+  const list = /** @type {keyof typeof LISTS} */ (
     Object.hasOwn(LISTS, params.list ?? "") ? params.list : "users"
   );
   return [
