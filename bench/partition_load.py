@@ -147,7 +147,7 @@ def kafka_node(directory: str, more_settings: str = "") -> Iterator[Any]:
     try:
         jars = tools.kafka_jars()
     except tools.Missing as reason:
-        sys.exit(f"Apache Kafka needs Java 17 and Maven; --alone leaves it out: {reason}")
+        sys.exit(f"Apache Kafka needs Java 25 and Maven; --alone leaves it out: {reason}")
     with brokers.Reference(jars, root=directory, jvm=KAFKA_JVM,
                            more_settings=KAFKA_SETTINGS + more_settings) as kafka:
         yield kafka

@@ -61,7 +61,7 @@ class Site:
         try:
             self._jars = tools.kafka_jars()
         except tools.Missing as reason:
-            sys.exit(f"Apache Kafka needs Java 17 and Maven: {reason}")
+            sys.exit(f"Apache Kafka needs Java 25 and Maven: {reason}")
         tools.use_python_clients()
         self._clients = importlib.import_module("confluent_kafka")
         self._admin = importlib.import_module("confluent_kafka.admin")
