@@ -10,7 +10,7 @@ from tests.console.schemas_test import SCHEMAS, WithRegistry, compile_protos, fr
 from tests.kafka import tools
 from tests.system.lib import harness
 
-JARS = ("org.apache.avro:avro:1.12.0", "com.google.protobuf:protobuf-java-util:4.31.1")
+JARS = ("org.apache.avro:avro:1.12.2", "com.google.protobuf:protobuf-java-util:4.37.1")
 
 
 class Java(WithRegistry):

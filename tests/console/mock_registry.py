@@ -13,7 +13,7 @@ from typing import Any
 
 from tests.kafka import tools
 
-SERIALIZERS = ("confluent-kafka[avro,json,protobuf]==2.16.2", "fastavro==1.14.0",
+SERIALIZERS = ("confluent-kafka[avro,json,protobuf]==2.16.2", "fastavro==1.16.0",
                "protobuf==7.37.1", "grpcio-tools==1.86.1")
 Json = dict[str, Any]
 
@@ -21,9 +21,7 @@ Json = dict[str, Any]
 def serializers() -> str:
     """Installs confluent-kafka's serializers and protoc, and returns their folder for sys.path."""
     return tools.installed("serializers", " ".join((sys.version.split()[0], *SERIALIZERS)),
-                           lambda place: tools.run(sys.executable, "-m", "pip", "install", "-q",
-                                                   "--only-binary", ":all:", "--target", place,
-                                                   *SERIALIZERS))
+                           lambda place: tools.pip_install(place, *SERIALIZERS))
 
 
 def guid_of(number: int) -> str:

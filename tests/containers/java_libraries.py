@@ -4,7 +4,8 @@ from pathlib import Path
 
 from tests.kafka import tools
 
-PLACE = Path(__file__).resolve().parents[2] / "build/tools/testcontainers-1.21.3"
+PLACE = Path(__file__).resolve().parents[2] / "build/tools/testcontainers-2.0.5"
 
 if __name__ == "__main__":
-    tools.jars(str(PLACE), "org.testcontainers:kafka:1.21.3", "org.apache.kafka:kafka-clients:4.1.0")
+    tools.jars(str(PLACE), "org.testcontainers:testcontainers-kafka:2.0.5",
+               f"org.apache.kafka:kafka-clients:{tools.KAFKA}")

@@ -10,7 +10,7 @@ import time
 
 from tests.kafka import brokers, tools, topic_requests
 from tests.kafka.every_setting import EVERY_SETTING
-from tests.kafka.frameworks_base import HERE, LOG, SECONDS, Framework, answer, jars, java
+from tests.kafka.frameworks_base import HERE, LOG, SECONDS, Framework, answer, jars
 from tests.kafka.frameworks_compaction import AfterPasses
 from tests.kafka.frameworks_debezium import Debezium
 from tests.kafka.frameworks_exactly_once import (ExactSource, ExactStreams, Flink, FlinkPooling,
@@ -20,7 +20,6 @@ from tests.kafka.frameworks_worker import Worker
 from tests.system.lib import clusters, harness, keyed_topic
 from tests.system.lib.waiting import wait_for
 
-MIRROR = "4.3.2"
 MIRROR_CLASSES = "org.apache.kafka.connect.mirror"
 REGISTRY = "3.3.3"
 LINES = [f"word{number} and more" for number in range(20)]
@@ -34,7 +33,7 @@ class Streams(Framework):
             for topic in ("lines", "counts"):
                 self.broker.lnc("topic", "create", topic)
         place = jars("streams", f"org.apache.kafka:kafka-streams:{tools.KAFKA}", LOG)
-        self.start([java(), "-cp", f"{place}/*:{place}", os.path.join(HERE, "WordCount.java"),
+        self.start(["java", "-cp", f"{place}/*:{place}", os.path.join(HERE, "WordCount.java"),
                     self.broker.servers, self.path("state")])
 
     def work(self, turn):
@@ -140,8 +139,8 @@ class Mirror(Framework):
     def begin(self):
         if self.process is None:
             self.create_configured()
-        place = jars("mirror", f"org.apache.kafka:connect-mirror:{MIRROR}",
-                     f"org.apache.kafka:connect-json:{MIRROR}", LOG)
+        place = jars("mirror", f"org.apache.kafka:connect-mirror:{tools.KAFKA}",
+                     f"org.apache.kafka:connect-json:{tools.KAFKA}", LOG)
         with open(self.path("mirror.properties"), "w", encoding="ascii") as file:
             file.write("\n".join([
                 self.manual_file(), f"kafka.bootstrap.servers={self.kafka.servers}",
@@ -155,7 +154,7 @@ class Mirror(Framework):
                 "refresh.topics.interval.seconds=2", "refresh.groups.interval.seconds=2",
                 "sync.group.offsets.interval.seconds=2", "emit.checkpoints.interval.seconds=2",
                 "offset.lag.max=0", "scheduled.rebalance.max.delay.ms=0", ""]))
-        self.start([java(), "-cp", f"{place}/*:{place}",
+        self.start(["java", "-cp", f"{place}/*:{place}",
                     f"{MIRROR_CLASSES}.MirrorMaker", "mirror.properties"])
 
     def moved(self, before, more):
@@ -213,7 +212,7 @@ class Registry(Framework):
 
     def begin(self):
         place = tools.installed("registry", f"Apicurio {REGISTRY}", self.install)
-        self.start([java(newest=True), "-XX:TieredStopAtLevel=1", "-jar",
+        self.start(["java", "-XX:TieredStopAtLevel=1", "-jar",
                     os.path.join(place, "quarkus-run.jar")],
                    APICURIO_STORAGE_KIND="kafkasql", QUARKUS_HTTP_HOST="127.0.0.1",
                    QUARKUS_MANAGEMENT_HOST="127.0.0.1",

@@ -2,7 +2,6 @@
 the nodes and the framework are killed."""
 
 import abc
-import glob
 import itertools
 import json
 import os
@@ -16,16 +15,8 @@ from tests.kafka import brokers, tools, topic_requests
 from tests.system.lib import harness
 
 HERE = os.path.join(tools.HERE, "frameworks")
-LOG = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.5"
+LOG = tools.LOG4J_BINDING
 SECONDS = 90
-
-
-def java(newest: bool = False) -> str:
-    """Returns the Java launcher. Apicurio needs a newer Java than Kafka does."""
-    found = sorted(glob.glob("/usr/lib/jvm/*25*/bin/java"))
-    if newest and not found:
-        raise tools.Missing("Java 25 is missing in /usr/lib/jvm")
-    return found[-1] if newest else "java"
 
 
 def jars(name: str, *artifacts: str) -> str:

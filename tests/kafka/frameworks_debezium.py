@@ -10,7 +10,7 @@ from tests.kafka.frameworks_worker import Worker
 from tests.system.lib import harness
 from tests.system.lib.waiting import wait_for
 
-DEBEZIUM = "3.7.1.Final"
+DEBEZIUM = "3.8.0.Final"
 CHANGES = "shop.public.orders"
 HEARTBEATS = "__debezium-heartbeat.shop"
 ROWS = 10  # Each turn inserts this many rows, updates them, and deletes the first one.

@@ -8,13 +8,13 @@ import os
 import threading
 
 from tests.kafka import brokers, tools
-from tests.kafka.frameworks_base import HERE, LOG, Framework, jars, java
+from tests.kafka.frameworks_base import HERE, LOG, Framework, jars
 from tests.kafka.frameworks_spring import SPRING_KAFKA
 from tests.kafka.frameworks_worker import Worker
 from tests.kafka.raw_transactions import Reader
 from tests.system.lib.waiting import wait_for
 
-FLINK, FLINK_CONNECTOR = "2.2.1", "5.0.0-2.2"
+FLINK, FLINK_CONNECTOR = "2.3.0", "5.0.0-2.2"  # The newest connector is built for Flink 2.2.
 PARTITIONS = 3
 
 
@@ -44,7 +44,7 @@ class ExactlyOnce(Framework):
         if self.process is None:
             tools.run("javac", "-proc:none", "-cp", f"{place}/*", "-d", self.path("classes"),
                       os.path.join(HERE, f"{name}.java"))
-        self.start([java(), "-XX:TieredStopAtLevel=1", "-cp", f"{place}/*:{place}:classes", name,
+        self.start(["java", "-XX:TieredStopAtLevel=1", "-cp", f"{place}/*:{place}:classes", name,
                     self.broker.servers, *words])
 
     def give(self, number: int) -> None:

@@ -6,11 +6,11 @@ import os
 import time
 
 from tests.kafka import brokers, tools
-from tests.kafka.frameworks_base import HERE, LOG, Framework, jars, java
+from tests.kafka.frameworks_base import HERE, LOG, Framework, jars
 from tests.system.lib import clusters, harness
 from tests.system.lib.waiting import wait_for
 
-SPRING_KAFKA = "4.2.0"
+SPRING_KAFKA = "4.2.1"
 DAY_MS = 86_400_000
 ASSIGNED = [[1, 2], [2, 3], [3, 1]]  # Topics.java assigns these replicas in a cluster.
 
@@ -29,7 +29,7 @@ class Spring(Framework):
             tools.run("javac", "-proc:none", "-cp", f"{place}/*", "-d", self.path("classes"),
                       os.path.join(HERE, "Topics.java"))
         self.starts += 1
-        self.start([java(), "-cp", f"{place}/*:{place}:classes", f"-Dservers={self.broker.servers}",
+        self.start(["java", "-cp", f"{place}/*:{place}:classes", f"-Dservers={self.broker.servers}",
                     f"-Dnodes={self.broker.replicas}", f"-Dpartitions={self.starts}",
                     f"-Dretention={self.starts * DAY_MS}", "Topics"])
         wait_for(self.started, what="the application context starts", **self.wait_options)

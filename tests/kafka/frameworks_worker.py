@@ -4,7 +4,7 @@ import os
 from collections.abc import Sequence
 
 from tests.kafka import brokers, tools
-from tests.kafka.frameworks_base import HERE, LOG, Framework, answer, jars, java
+from tests.kafka.frameworks_base import HERE, LOG, Framework, answer, jars
 from tests.system.lib import clusters
 from tests.system.lib.waiting import wait_for
 
@@ -34,7 +34,7 @@ class Worker(Framework):
                 f"listeners=http://127.0.0.1:{self.port}", "offset.flush.interval.ms=500",
                 "scheduled.rebalance.max.delay.ms=0", "plugin.discovery=service_load",
                 *properties, ""]))
-        self.start([java(), "-cp", ":".join([f"{place}/*", place, *class_path]),
+        self.start(["java", "-cp", ":".join([f"{place}/*", place, *class_path]),
                     "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"])
         wait_for(lambda: answer(self.url) is not None, what="the worker answers",
                  **self.wait_options)

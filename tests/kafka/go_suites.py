@@ -18,8 +18,8 @@ from tests.kafka import compose_nodes, suites, tools
 from tests.system.lib import harness
 from tests.system.lib.waiting import wait_for
 
-SARAMA = "github.com/IBM/sarama@v1.62.0"
-TOXIPROXY = "github.com/Shopify/toxiproxy/v2/cmd/server@v2.12.0"
+SARAMA = "github.com/IBM/sarama@v1.63.0"
+TOXIPROXY = "github.com/Shopify/toxiproxy/v2/cmd/server@v2.13.0"
 KAFKA_GO = "github.com/segmentio/kafka-go@v0.4.51"
 KAFKA_GO_PACKAGES = (".", "compress", "sasl", "topics")  # The other packages use no broker.
 SKIPPED_SUBTESTS = (

@@ -12,10 +12,12 @@ from concurrent.futures import ThreadPoolExecutor
 from tests.kafka import tools
 from tests.kafka.suite_list import PASSED, SuiteList
 
-FRANZ = "v1.22.4"
+FRANZ = "v1.22.6"
 CONFLUENT = "@confluentinc/kafka-javascript@1.11.1"  # which has librdkafka with its tests
 
 PYTHON = "3.0.13"
+PYTHON_SUITE_PACKAGES = ("pytest==9.2.0", "pytest-mock==3.17.0", "pytest-timeout==2.4.0",
+                         *tools.PYTHON_CODECS)
 NO_SERVICE = """class ExternalService:
     def __init__(self, host, port):
         pass
@@ -55,7 +57,7 @@ def output_of(words, cwd, environment, seconds):
 def install_kgo(place):
     package = "github.com/twmb/franz-go/pkg/kgo"
     with open(os.path.join(place, "go.mod"), "w", encoding="ascii") as file:
-        file.write("module suite\n\ngo 1.24\n")
+        file.write("module suite\n\ngo 1.27\n")
     with open(os.path.join(place, "suite.go"), "w", encoding="ascii") as file:
         file.write(f'package suite\n\nimport _ "{package}"\n')
     tools.run("go", "get", "-t", f"{package}@{FRANZ}", cwd=place)
@@ -138,9 +140,7 @@ def install_kafka_python(place):
     tools.run(sys.executable, "-m", "pip", "download", "-q", "--no-deps", "--no-binary", ":all:",
               f"kafka-python=={PYTHON}", cwd=place)
     tools.run("tar", "xzf", f"kafka_python-{PYTHON}.tar.gz", "--strip-components=1", cwd=place)
-    tools.run(sys.executable, "-m", "pip", "install", "-q", "--only-binary", ":all:", "--target",
-              "packages", "pytest==8.4.2", "pytest-mock==3.15.1", "pytest-timeout==2.4.0",
-              "lz4==4.4.5", "zstandard==0.25.0", "cramjam==2.11.0", "python-snappy==0.7.3", cwd=place)
+    tools.pip_install(os.path.join(place, "packages"), *PYTHON_SUITE_PACKAGES)
     # The archive lacks two files of its tests; in one are the programs that they start.
     for name, text in (("__init__", ""), ("service", NO_SERVICE)):
         with open(os.path.join(place, "test", name + ".py"), "w", encoding="ascii") as file:
@@ -149,7 +149,8 @@ def install_kafka_python(place):
 
 
 def kafka_python(servers, left_out):
-    place = tools.installed("kafka-python", f"kafka-python {PYTHON}", install_kafka_python)
+    versions = " ".join((sys.version.split()[0], f"kafka-python=={PYTHON}", *PYTHON_SUITE_PACKAGES))
+    place = tools.installed("kafka-python", versions, install_kafka_python)
     output = output_of(
         [sys.executable, "-m", "pytest", "test/integration", "-v", "--tb=short", "-p",
          "no:cacheprovider", "--timeout=90", "--timeout-method=signal",

@@ -17,9 +17,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 PROGRAMS = os.path.join(HERE, "clients")
 PLACE = os.path.join(HERE, "..", "..", "build", "tools", "kafka")
 KAFKA = "4.4.0"
-PYTHON_PACKAGES = ("confluent-kafka==2.16.2", "kafka-python==3.0.13", "aiokafka==0.14.0",
-                   # Their codecs.
-                   "python-snappy==0.7.3", "lz4==4.4.5", "zstandard==0.26.0", "cramjam==2.15.0")
+LOG4J_BINDING = "org.apache.logging.log4j:log4j-slf4j-impl:2.26.1"
+PYTHON_CODECS = ("python-snappy==0.7.3", "lz4==4.4.5", "zstandard==0.26.0", "cramjam==2.16.0")
+PYTHON_PACKAGES = ("confluent-kafka==2.16.2", "kafka-python==3.0.13", "aiokafka==0.15.0",
+                   *PYTHON_CODECS)
 # After all nodes were away, librdkafka 2.16 waits for ever for a coordinator that it has just
 # forgotten (confluentinc/librdkafka#5511), whatever the broker. This keeps it from forgetting.
 # The client still forgets a single broker that Metadata omits, so a test must not keep an
@@ -89,12 +90,17 @@ def installed(name: str, versions: str, install: Callable[[str], None]) -> str:
     return place
 
 
+def pip_install(place: str, *packages: str) -> None:
+    """Installs wheels into this folder. lz4 has none for Python 3.15, so pip compiles it, which
+    takes a C compiler and Python's headers."""
+    run(sys.executable, "-m", "pip", "install", "-q", "--only-binary", ":all:",
+        "--no-binary", "lz4", "--target", place, *packages)
+
+
 def python_packages() -> str:
     """For PYTHONPATH or sys.path."""
     return installed("python", " ".join((sys.version.split()[0], *PYTHON_PACKAGES)),
-                     lambda place: run(sys.executable, "-m", "pip", "install", "-q",
-                                       "--only-binary", ":all:", "--target", place,
-                                       *PYTHON_PACKAGES))
+                     lambda place: pip_install(place, *PYTHON_PACKAGES))
 
 
 def use_python_clients() -> None:
@@ -137,7 +143,7 @@ def kafka_jars(place: str | None = None) -> str:
 
 def install_kafka(place: str) -> None:
     jars(place, f"org.apache.kafka:kafka_2.13:{KAFKA}", f"org.apache.kafka:kafka-tools:{KAFKA}",
-         "org.apache.logging.log4j:log4j-slf4j-impl:2.25.5")
+         LOG4J_BINDING)
     with open(os.path.join(place, "log4j2.properties"), "w", encoding="ascii") as file:
         file.write(LOG4J)
 

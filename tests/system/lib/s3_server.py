@@ -24,7 +24,7 @@ from tests.system.lib.waiting import wait_for
 
 KEY, SECRET = "lance-test", "lance-test-secret"
 BUCKET, PREFIX, REGION = "bucket", "cluster/", "us-east-1"
-VERSITYGW = "github.com/versity/versitygw/cmd/versitygw@v1.8.0"
+VERSITYGW = "github.com/versity/versitygw/cmd/versitygw@v1.12.0"
 MINIO = "minio-server=2025.01.20.14.49.07"
 _PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None)

@@ -100,7 +100,7 @@ func createTopics(admin *kadm.Client, topics []string) {
 	var first []*kgo.Record
 	settings := map[string]*string{}
 	if *flush {
-		settings["flush.messages"] = kadm.StringPtr("1")
+		settings["flush.messages"] = new("1")
 	}
 	for _, topic := range topics {
 		_, err := admin.CreateTopic(context.Background(), int32(*partitions), int16(*replicas), settings, topic)
