@@ -10,6 +10,8 @@
 #include <fstream>
 #include <random>
 
+#include <unistd.h>
+
 #include "config/keys.hpp"
 #include "config/print.hpp"
 #include "config/values.hpp"
