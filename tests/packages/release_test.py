@@ -34,6 +34,7 @@ class Release(unittest.TestCase):
         self.put(".gitignore", "/build/\n")
         self.put_script("config/packages/build.sh", "mkdir -p build/packages")
         self.put_script("config/packages/arm64/sysroot.sh", "")
+        self.put_script("tests/install_tools.sh", "")
         self.put_script("build/tools/dpkg-query",  # all packages are installed, for ./dev
                         f'[ "$1" = -W ] && echo installed || exec {DPKG_QUERY} "$@"')
         self.environment["PATH"] = os.path.join(self.root, "build", "tools") + ":" + os.environ["PATH"]

@@ -23,7 +23,8 @@ int sched_setaffinity(pid_t /*process*/, std::size_t /*bytes*/, const cpu_set_t*
   return 0;
 }
 
-// What the kernel says of the real CPUs is hidden. The C++ library opens its files with this.
+// What the kernel says of the real CPUs is hidden. The C++ library opens its files with one of
+// these two functions, depending on how it was built.
 FILE* fopen64(const char* path, const char* mode) {
   if (std::string_view{path}.starts_with("/sys/devices/system/cpu/")) {
     errno = ENOENT;
@@ -31,5 +32,9 @@ FILE* fopen64(const char* path, const char* mode) {
   }
   static const auto real = reinterpret_cast<decltype(&fopen64)>(::dlsym(RTLD_NEXT, "fopen64"));
   return real(path, mode);
+}
+
+FILE* fopen(const char* path, const char* mode) {
+  return fopen64(path, mode);
 }
 }
