@@ -33,8 +33,9 @@ struct lines_bench {
 
   caf::actor_system_config config;
   caf::actor_system system{config};
+  // For a function without arguments, CAF 0.17 dereferences a null pointer, and libstdc++ asserts.
   caf::actor broker =
-      system.spawn([](caf::event_based_actor*) -> caf::behavior { return {[](int) {}}; });
+      system.spawn([](caf::event_based_actor*, int) -> caf::behavior { return {[](int) {}}; }, 0);
   peer_lines lines{8};
 };
 
