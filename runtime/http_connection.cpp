@@ -217,8 +217,8 @@ std::string http_connection::why_unavailable() {
 http_connection::~http_connection() {
   if (easy_ != nullptr)
     loaded_curl()->easy_cleanup(easy_);
-  if (multi_ != nullptr)
-    loaded_curl()->multi_cleanup(multi_);
+  if (multi_ != nullptr)                  // Only a library that was loaded can have made it.
+    loaded_curl()->multi_cleanup(multi_); // NOLINT(clang-analyzer-core.CallAndMessage)
 }
 
 tl::expected<void, http_failure> http_connection::perform(const http_exchange& exchange,

@@ -150,7 +150,7 @@ classic_form form_of(const wire::classic_group_request& asked) noexcept {
 }
 
 result<classic_request> read_classic(const wire::classic_group_request& asked) {
-  const auto read = [&]<class Message>(Message, auto make) -> result<classic_request> {
+  const auto read = [&]<class Message>(const Message&, auto make) -> result<classic_request> {
     const auto told = kafka_message<Message>(asked);
     if (!told)
       return tl::unexpected{told.error()};

@@ -19,7 +19,7 @@ const link_means& link_checked(const link_means& means) {
   constexpr std::size_t descriptors = 16;
   if (!descriptors_left(descriptors))
     throw std::system_error{EMFILE, std::generic_category()};
-  return means;
+  return means; // NOLINT(bugprone-return-const-ref-from-parameter): the caller copies it at once.
 }
 
 client::connection_options link_options(client::dialer dial, const std::atomic<bool>& stopped) {

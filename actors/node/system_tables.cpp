@@ -103,7 +103,7 @@ result<journal_contents> read_first_tables(node_disk& disk, const config::config
   auto& home = *disk.directory;
   const bool alone = cluster.alone();
   const bool joins_others = config::names_others(values);
-  const auto empty = empty_tables(values, alone);
+  auto empty = empty_tables(values, alone);
   const auto join = [&](const result<>& prepared) -> result<journal_contents> {
     if (prepared)
       return empty;

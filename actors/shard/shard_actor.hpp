@@ -14,8 +14,7 @@ template <class Host, class Half>
 class shard_actor final : public runtime::resident_actor<> {
  public:
   template <class... Arguments>
-  shard_actor(caf::actor_config& config, const typename Host::options& of_host,
-              Arguments&&... of_half)
+  shard_actor(caf::actor_config& config, const Host::options& of_host, Arguments&&... of_half)
       : resident_actor<>(config), host_(*this, of_host),
         half_(host_, std::forward<Arguments>(of_half)...) {}
 

@@ -62,7 +62,7 @@ const stored_segment& intact_twin_of(const stored_segment& one, const segments_b
   const auto* twin = best_of_chain(from, to, [&](const stored_segment& other) {
     return one.has_lost && !other.has_lost && other.metadata.facts == one.metadata.facts;
   });
-  return twin != nullptr ? *twin : one;
+  return twin != nullptr ? *twin : one; // NOLINT(bugprone-return-const-ref-from-parameter)
 }
 
 } // namespace

@@ -112,7 +112,7 @@ result<> restored_meta::take(const std::vector<std::byte>& entry, node_id self) 
   result<> done = fail(errc::bad_format);
   switch (family_of(*kind)) {
   case entry_family::topology:
-    return decode_topology(entry).and_then([&](auto one) { return take_place(one, self); });
+    return decode_topology(entry).and_then([&](const auto& one) { return take_place(one, self); });
   case entry_family::consumer_offsets:
     return decode_offset(entry).map([this](const offset_entry& one) {
       if (const auto* committed = std::get_if<offset_committed>(&one))

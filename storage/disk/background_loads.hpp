@@ -103,7 +103,7 @@ class background_result {
   /// Starts `work` unless it runs, and fails with errc::loading until it has ended. A value is
   /// returned once, and an error until the next tick. Without `loads` the call does the work.
   template <class Work>
-  [[nodiscard]] result<T> take(background_loads* loads, Work work) {
+  [[nodiscard]] result<T> take(background_loads* loads, const Work& work) {
     if (loads == nullptr)
       return work();
     if (load_ != nullptr && load_->last_tick < loads->ticks())

@@ -36,6 +36,7 @@ result<std::uint64_t> compacted_part::bytes_before(std::size_t count) {
 retention_plan compacted_part::plan_retention(aging_segments behind, const retention_policy& policy,
                                               const moment& now) {
   std::vector<aging_segment> aging;
+  aging.reserve(files_.size());
   for (std::size_t at = 0; at < files_.size(); ++at)
     aging.push_back({list_.files[at].covers, files_[at]->seen});
   behind.segments.insert(behind.segments.begin(), aging.begin(), aging.end());

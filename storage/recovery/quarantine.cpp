@@ -118,7 +118,7 @@ result<std::uint64_t> copy_range(file& from, std::uint64_t begin, std::uint64_t 
 result<std::string> copy_to_quarantine(disk& disk, file& data, std::uint64_t begin,
                                        std::uint64_t end, const std::string& quarantine,
                                        const std::string& name) {
-  const auto path = free_path(disk, quarantine, name);
+  auto path = free_path(disk, quarantine, name);
   auto target = disk.open(path, {.create = true});
   if (!target)
     return tl::unexpected(target.error());

@@ -14,6 +14,7 @@ using lance::runtime::without_controls;
 namespace {
 
 std::string said_by_shell(const std::string& word) {
+  // NOLINTNEXTLINE(bugprone-command-processor): the shell is what the test asks.
   auto* const shell = ::popen(("printf %s " + word).c_str(), "r");
   REQUIRE(shell != nullptr);
   std::array<char, 4096> text{};

@@ -27,7 +27,7 @@ inline std::string logged_while(const std::function<void()>& work) {
   ::dup2(saved, 2);
   ::close(saved);
   std::string lines;
-  std::rewind(into.get());
+  REQUIRE(std::fseek(into.get(), 0, SEEK_SET) == 0);
   for (int c = std::fgetc(into.get()); c != EOF; c = std::fgetc(into.get()))
     lines += static_cast<char>(c);
   return lines;

@@ -271,7 +271,7 @@ class writer {
   void begin_list(std::size_t elements) { length<std::int32_t>(elements); }
 
   template <class... Tag>
-  void end(Tag... known) {
+  void end(const Tag&... known) {
     if (!flexible)
       return;
     varint((std::uint32_t{0} + ... + (bytes_of(known).empty() ? 0U : 1U)));

@@ -11,8 +11,8 @@ namespace lance::wire::kafka {
 
 namespace {
 
-constexpr auto served =
-    std::apply([](auto... each) { return std::array{decltype(each)::api...}; }, requests{});
+constexpr auto served = std::apply(
+    []<class... Request>(const Request&...) { return std::array{Request::api...}; }, requests{});
 
 constexpr std::array transaction_keys{add_partitions_to_txn_request::api.key,
                                       add_offsets_to_txn_request::api.key,

@@ -130,7 +130,7 @@ class stepwise {
       if constexpr (reads)
         list.emplace_back();
     }
-    using element_type = typename Elements::value_type;
+    using element_type = Elements::value_type;
     auto& element = list[levels_[depth_].elements_done];
     fields_seen_ = 0;
     if constexpr (requires { element_type::layout(element, io_); })

@@ -153,8 +153,8 @@ class entry_reader {
   }
 
   template <class Entry>
-  void add_once(std::map<std::string, Entry>& to, const std::string& name, Entry entry) {
-    if (const auto [known, is_new] = to.try_emplace(name, std::move(entry)); !is_new)
+  void add_once(std::map<std::string, Entry>& to, const std::string& name, const Entry& entry) {
+    if (const auto [known, is_new] = to.try_emplace(name, entry); !is_new)
       reject(table_, "'" + name + "' is already in line " + std::to_string(known->second.line));
   }
 

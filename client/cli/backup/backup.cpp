@@ -289,7 +289,7 @@ class backup_command {
           auto decoded = answer ? wire::decode_topic_description(*answer)
                                 : result<wire::topic_description>{fail(errc::bad_frame)};
           if (const auto shown = decoded ? require_settings(decoded->topic) : outcome<>{}; !shown)
-            return void(refused.add({exit_code_of(shown.error()), to_text(shown.error())}));
+            return refused.add({exit_code_of(shown.error()), to_text(shown.error())});
           if (decoded)
             return void(told[at] = std::move(*decoded));
           if (!answer && answer.error().code == errc::topic_not_found)

@@ -178,7 +178,7 @@ void add_context(CLI::App& app, context& shared) {
   auto* command = app.add_subcommand("context", "save servers under a name, and choose among them");
   command->require_subcommand(1);
   const auto name = std::make_shared<std::string>();
-  const auto add = [&](const char* word, const char* help, bool named, auto deed) {
+  const auto add = [&](const char* word, const char* help, bool named, const auto& deed) {
     auto* added = command->add_subcommand(word, help);
     if (named)
       added->add_option("name", *name, "name of the context")->required();

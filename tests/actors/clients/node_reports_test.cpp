@@ -72,6 +72,7 @@ TEST_CASE("report_service: a slow provider holds up no other, and the queue is b
   CHECK(submit_report(service, "quick").get().body == "this node");
   CHECK(submit_report(service, "other").get().status == report_status::unsupported);
   std::vector<std::future<wire::node_report>> flood;
+  flood.reserve(report_service::waiting_max + 10);
   for (std::size_t count = 0; count < report_service::waiting_max + 10; ++count)
     flood.push_back(submit_report(service, "slow"));
   release.set_value();

@@ -128,6 +128,7 @@ TEST_CASE_METHOD(event_scene, "events: a skip over fetched records leaves a doub
 
 TEST_CASE_METHOD(event_scene, "events: only a full entry is continued by the next") {
   std::vector<partition_offset> full;
+  full.reserve(commit_offsets_max);
   for (std::uint32_t partition = 0; partition < commit_offsets_max; ++partition)
     full.push_back(position(130, partition));
   reset(full);

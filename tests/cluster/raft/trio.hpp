@@ -80,7 +80,7 @@ struct trio {
     if (wanted) {
       auto& one = member(node);
       const auto from = one.log().terms.end();
-      one.appended(at(node), {from, batch_number{from.value + 1}, one.current_term(), 10, *wanted},
+      one.appended(at(node), {from, batch_number{from.value + 1}, one.current_term(), 10, wanted},
                    out);
       perform(node);
       sync(node);

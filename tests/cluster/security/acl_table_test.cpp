@@ -124,6 +124,7 @@ TEST_CASE("acl_table: pages hold each ACL once, and a copy does not change") {
 
 TEST_CASE("acl_table: beyond its bytes nothing is added") {
   std::vector<acl> acls;
+  acls.reserve(acls_bytes_max / 1000);
   for (std::size_t at = 0; at < acls_bytes_max / 1000; ++at)
     acls.push_back(topic_acl(std::to_string(at) + std::string(1000, 'x')));
   acl_table table;

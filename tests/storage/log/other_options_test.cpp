@@ -45,6 +45,7 @@ struct optioned_node {
   storage::log& log() { return bench->log(); }
   [[nodiscard]] std::vector<segment_facts> segments() {
     std::vector<segment_facts> found;
+    found.reserve(log().segment_count());
     for (std::size_t at = 0; at < log().segment_count(); ++at)
       found.push_back(log().segment_at(at));
     return found;

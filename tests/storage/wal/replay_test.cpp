@@ -298,6 +298,7 @@ TEST_CASE("no acknowledged batch is lost, wherever the node and its replay die",
     }
   }
   std::vector<std::uint64_t> acknowledged;
+  acknowledged.reserve(how.logs);
   for (std::size_t n = 0; n < how.logs; ++n)
     acknowledged.push_back(here.durable(n));
   here.crash(random() % 2 == 0);

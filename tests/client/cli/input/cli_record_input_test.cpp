@@ -20,7 +20,7 @@ std::vector<std::string> records_of(std::string_view text, input_form as,
                                     bool ignore_unknown = false) {
   auto* file = std::tmpfile();
   std::fwrite(text.data(), 1, text.size(), file);
-  std::rewind(file);
+  REQUIRE(std::fseek(file, 0, SEEK_SET) == 0);
   record_input input{::fileno(file), as, ignore_unknown, nullptr};
   std::vector<std::string> all;
   while (true) {
@@ -83,7 +83,7 @@ TEST_CASE("what may be text in another form is remarked once") {
   const auto remarks_on = [](std::string_view text, input_form as) {
     auto* file = std::tmpfile();
     std::fwrite(text.data(), 1, text.size(), file);
-    std::rewind(file);
+    REQUIRE(std::fseek(file, 0, SEEK_SET) == 0);
     record_input input{::fileno(file), as, false, nullptr};
     std::string all;
     while (true) {
