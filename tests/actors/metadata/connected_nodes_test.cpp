@@ -5,6 +5,8 @@
 #include <caf/event_based_actor.hpp>
 #include <catch2/catch.hpp>
 
+#include "tests/actors/idle_actor.hpp"
+
 namespace lance::actors {
 
 using wire::peer_lane;
@@ -13,8 +15,7 @@ TEST_CASE("nodes that take it are told how this one is, when they connect and wh
           "[caf]") {
   caf::actor_system_config config;
   caf::actor_system system{config};
-  const caf::actor broker = system.spawn(
-      [](caf::event_based_actor*) -> caf::behavior { return {[](const caf::unit_t&) {}}; });
+  const caf::actor broker = spawn_idle_actor(system);
   std::vector<std::string> sent;
   connected_nodes nodes{[&](const caf::actor& to, const peer_write& what) {
     CHECK(to == broker);
@@ -63,8 +64,7 @@ TEST_CASE("nodes that take it are told how this one is, when they connect and wh
 TEST_CASE("a slow connection gets no further frames until its own broker has written", "[caf]") {
   caf::actor_system_config config;
   caf::actor_system system{config};
-  const caf::actor broker = system.spawn(
-      [](caf::event_based_actor*) -> caf::behavior { return {[](const caf::unit_t&) {}}; });
+  const caf::actor broker = spawn_idle_actor(system);
   std::uint64_t sent = 0;
   connected_nodes nodes{
       [&](const caf::actor&, const peer_write& what) { sent += what.frames.size(); }};

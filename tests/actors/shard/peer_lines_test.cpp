@@ -6,6 +6,8 @@
 #include <caf/event_based_actor.hpp>
 #include <catch2/catch.hpp>
 
+#include "tests/actors/idle_actor.hpp"
+
 using namespace lance;
 using namespace lance::actors;
 
@@ -33,9 +35,7 @@ struct lines_bench {
 
   caf::actor_system_config config;
   caf::actor_system system{config};
-  // For a function without arguments, CAF 0.17 dereferences a null pointer, and libstdc++ asserts.
-  caf::actor broker =
-      system.spawn([](caf::event_based_actor*, int) -> caf::behavior { return {[](int) {}}; }, 0);
+  caf::actor broker = spawn_idle_actor(system);
   peer_lines lines{8};
 };
 
