@@ -211,7 +211,8 @@ class Large(harness.Test):
         firsts, ends = self.bounds()
         self.say(f"the cluster has returned with the offsets {firsts} to {ends}; {least} were due")
         self.assertEqual(firsts, starts)
-        self.assertEqual(list(map(max, least, ends)), ends, "records older than segment_s are lost")
+        self.assertEqual(list(map(max, least, ends, strict=True)), ends,
+                         "records older than segment_s are lost")
         self.assertEqual(self.site.describe(deleted.name)[0], UNKNOWN_TOPIC)
         self.require_rights(acls)
         for group, offset in positions.items():
