@@ -82,6 +82,7 @@ build() {
   for name in libstdc++.so.6 libgcc_s.so.1; do
     install -D -m 644 -t "$work/lib/lance" "$("$compiler" -print-file-name=$name)"
     "$machine-linux-gnu-strip" --strip-unneeded "$work/lib/lance/$name"
+    patchelf --remove-rpath "$work/lib/lance/$name" # It could lead to a folder such as /tmp.
   done
   rm -f "$programs/CMakeCache.txt"
   for name in shared:so static:a; do # The tarball has OpenSSL too.
