@@ -62,6 +62,7 @@ if(PROJECT_IS_TOP_LEVEL) # else the other project decides how it compiles
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # g++ first collects its garbage at 1 GiB, not at 256 MiB.
     add_compile_options($<$<NOT:$<CONFIG:Debug>>:--param=ggc-min-heapsize=524288>)
   endif()
+  add_link_options(LINKER:--as-needed) # Debian's compilers add this, others do not: lnc needs no CAF.
   # The linker and the compiler cache only make builds quicker: used when they are there.
   find_program(LANCE_CCACHE ccache)
   if(LANCE_CCACHE)
