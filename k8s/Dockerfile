@@ -1,5 +1,5 @@
 # docker build -f k8s/Dockerfile -t lance:0.6.0 .
-# package.py chooses the files, so this image equals that of `./dev package`.
+# package.py chooses the files, so this image has the same as that of `./dev package`.
 FROM mambaorg/micromamba:2 AS micromamba
 
 FROM debian:12 AS build
