@@ -108,6 +108,9 @@ struct node_condition {
   std::vector<listener_address> listeners{};
   /// See wire/topic_defaults.hpp. Only nodes that read listeners_level get the list.
   topic_settings topic_defaults{};
+  /// A replica of `__meta` or `__groups` has a corrupted batch, so the node is handed no internal
+  /// log. Only nodes that read listeners_level get the flag.
+  bool internal_log_corrupted = false;
   static void layout(auto& self, auto& io) {
     io("version", self.version, {.bytes_max = condition_text_bytes_max});
     io("commit", self.commit, {.sparse = true, .bytes_max = condition_text_bytes_max});
@@ -123,6 +126,7 @@ struct node_condition {
     io("reads_bucket", self.reads_bucket, {.sparse = true});
     io("listeners", self.listeners, {.sparse = true, .count_max = 32});
     io.dictionary("topic_defaults", self.topic_defaults, {.count_max = topic_settings_max});
+    io.marked("internal_log", "corrupted", self.internal_log_corrupted);
   }
   friend bool operator==(const node_condition&, const node_condition&) = default;
 };

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "actors/messages/internal_logs.hpp"
 #include "cluster/metadata/topology.hpp"
 #include "runtime/fnv.hpp"
 #include "runtime/types.hpp"
@@ -21,6 +22,10 @@ inline constexpr std::uint32_t group_logs_max = 256;
 }
 [[nodiscard]] constexpr bool is_group_log(log_id log) noexcept {
   return log.value >= cluster::internal_logs && log.value < cluster::internal_logs + group_logs_max;
+}
+/// Returns whether the log is `__meta` or one of `__groups`.
+[[nodiscard]] constexpr bool is_internal_log(log_id log) noexcept {
+  return log == meta_log || is_group_log(log);
 }
 
 /// The log of a group, of `logs`: FNV-1a of its name. Never changed: it says where groups are.

@@ -6,6 +6,7 @@
 
 #include <caf/allowed_unsafe_message_type.hpp>
 
+#include "runtime/types.hpp"
 #include "wire/node_condition.hpp"
 
 namespace lance::actors {
@@ -21,7 +22,15 @@ struct node_verdict {
   bool impaired = false;
 };
 
+/// A storage actor tells the metadata actor when its replica of an internal log gets its first
+/// corrupted batch, and when it has none left.
+struct internal_log_checked {
+  log_id log;
+  bool corrupted = false;
+};
+
 } // namespace lance::actors
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::internal_log_checked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::shard_verdict)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(lance::actors::node_verdict)

@@ -12,6 +12,7 @@ wire::node_condition condition_for(std::uint32_t formats, wire::node_condition o
   if (formats < wire::listeners_level) {
     own.listeners.clear();
     own.topic_defaults.clear();
+    own.internal_log_corrupted = false;
   }
   return own;
 }

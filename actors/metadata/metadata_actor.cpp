@@ -127,6 +127,7 @@ caf::behavior metadata_actor::make_behavior() {
       [this](const peer_relay& what) { cluster_->heard(what); },
       [this](leaders_reported& what) { cluster_->reported(std::move(what)); },
       [this](const shard_verdict& what) { cluster_->changed(what); },
+      [this](const internal_log_checked& what) { cluster_->changed(what); },
       [this](const log_condition& what) { cluster_->changed(what); },
       [this](const compaction_condition& what) { cluster_->changed(what); },
       [this](const election_declined& what) { cluster_->give_up_replica(what.log); },

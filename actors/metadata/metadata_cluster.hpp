@@ -58,6 +58,7 @@ class metadata_actor::cluster_part {
   void changed(const log_condition& what) { health_.changed(what); }
   void changed(const compaction_condition& what) { nodes_.changed(what); }
   void changed(const shard_verdict& what) { nodes_.changed(what); }
+  void changed(const internal_log_checked& what) { nodes_.changed(what); }
   void reported(const leader_report& what);
   /// The leader of `__meta` has answered so many reports, or they have failed.
   void reports_answered(std::size_t requests);

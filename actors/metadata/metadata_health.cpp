@@ -202,6 +202,7 @@ wire::cluster_node metadata_actor::health_part::row_of(const cluster::node_row& 
     row.condition->compaction.reset();
     row.condition->listeners.clear();
     row.condition->topic_defaults.clear();
+    row.condition->internal_log_corrupted = false; // The log's row names the node.
   }
   for (const auto& [log, placed] : actor_.contents_.places.logs())
     row.replicas += placed.on(node.id) ? 1 : 0;

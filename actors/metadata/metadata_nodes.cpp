@@ -153,6 +153,14 @@ void metadata_actor::node_part::changed(const shard_verdict& what) {
     actor_.send(storage, node_verdict{now.has_value()});
 }
 
+void metadata_actor::node_part::changed(const internal_log_checked& what) {
+  if (what.corrupted)
+    corrupted_internal_logs_.insert(what.log);
+  else
+    corrupted_internal_logs_.erase(what.log);
+  connected_.say(own_condition());
+}
+
 std::optional<wire::impairment> metadata_actor::node_part::impaired() const {
   if (verdicts_.empty())
     return std::nullopt;
@@ -451,6 +459,7 @@ wire::node_condition metadata_actor::node_part::own_condition() const {
   own.partitions_max = all.partitions_max;
   own.listeners = all.listeners;
   own.topic_defaults = all.topic_defaults;
+  own.internal_log_corrupted = !corrupted_internal_logs_.empty();
   return own;
 }
 

@@ -44,6 +44,7 @@ class metadata_actor::node_part {
   void changed(const compaction_condition& what);
   /// The other nodes and all shards hear at once when the node's verdict changes.
   void changed(const shard_verdict& what);
+  void changed(const internal_log_checked& what);
   void deposed(log_id log) { elections_.deposed(log, actor_.clock_.steady_ns()); }
   void linked(const peer_link& what) { connected_.linked(what, actor_.clock_.steady_ns()); }
   void heard(const peer_condition& what) { connected_.heard(what); }
@@ -122,6 +123,7 @@ class metadata_actor::node_part {
   connected_nodes connected_;
   cluster::election_watch elections_;
   std::map<std::uint16_t, wire::impairment> verdicts_; ///< The key is the shard.
+  std::set<log_id> corrupted_internal_logs_;
   cluster::journal_members journal_members_;
   std::set<node_id> cut_ends_;
   std::vector<node_id> told_removed_;             ///< to the directory of peers

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
-#include "actors/messages/internal_logs.hpp"
+#include "actors/messages/impairment_messages.hpp"
 #include "actors/shard/log_replica.hpp"
 #include "actors/shard/log_tiering.hpp"
 #include "actors/shard/replica_placement.hpp"
@@ -113,7 +113,10 @@ std::vector<candidate> log_replica::candidates() const {
   std::vector<candidate> last_resort;
   for (const auto& each : core().followers())
     if (core().members().votes(each.node) && shard_.peers.contains(each.node))
-      (each.silent || shard_.impairment.judge().is_impaired(each.node) ? last_resort : found)
+      (each.silent || shard_.impairment.judge().is_impaired(each.node) ||
+               may_be_unreadable_on(each.node)
+           ? last_resort
+           : found)
           .push_back({each.node, each.durable_end});
   if (found.empty())
     found = std::move(last_resort);
@@ -160,8 +163,19 @@ bool log_replica::has_damaged_batch() const {
   return log_.files != nullptr && log_.files->damage().size() > 0;
 }
 
+bool log_replica::may_be_unreadable_on(node_id node) const {
+  return is_internal_log(log_.id) && shard_.pace.has_corrupted_internal_log(node);
+}
+
+void log_replica::report_corruption() {
+  if (const bool now = has_damaged_batch(); std::exchange(reported_corrupted_, now) != now)
+    shard_.send(shard_.routes.metadata, internal_log_checked{log_.id, now});
+}
+
 // A follower cannot pass a batch that the leader cannot read, and the leader's replica is not
-// rebuilt before that follower is complete. True: a handover has begun.
+// rebuilt before that follower is complete. A controller or coordinator cannot pass it either, so
+// an internal log moves even if no follower waits. Such a replica still votes and campaigns,
+// because it may be the only one with the newest batches. True: a handover has begun.
 bool log_replica::hand_over_if_damaged(std::uint64_t now_ns) {
   constexpr std::uint64_t attempt_interval_ns = 3 * s_in_ns;
   if (!has_damaged_batch() || leads_->handover || now_ns < leads_->since_ns + attempt_interval_ns)
@@ -175,7 +189,7 @@ bool log_replica::hand_over_if_damaged(std::uint64_t now_ns) {
   auto able = candidates();
   std::erase_if(able, [&](const candidate& each) { return lacks_damaged(each.durable_end); });
   const auto to = most_complete(able);
-  if (!is_awaited || !to)
+  if (!to || !(is_awaited || (is_internal_log(log_.id) && !may_be_unreadable_on(*to))))
     return false;
   leads_->since_ns = now_ns;
   hand_over(*to);
@@ -216,8 +230,7 @@ std::optional<std::uint64_t> log_replica::check_interval() const {
     return !core().members().has(node) && shard_.pace.is_busy(node, shard_.recent_ns());
   };
   if (!placed_as_wanted(core().members(), placed.wanted, placed.mute))
-    return log_.id != meta_log && !is_group_log(log_.id) &&
-                   std::ranges::any_of(placed.wanted, awaits_turn)
+    return !is_internal_log(log_.id) && std::ranges::any_of(placed.wanted, awaits_turn)
                ? turn_check_ns
                : placement_check_ns;
   const bool well_led = placed.wanted.front() == shard_.options.groups.self &&
@@ -266,7 +279,7 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
   if (!replica_->settled() || !core().settled())
     return;
   const auto& placed = log_.config.group;
-  const bool internal = log_.id == meta_log || is_group_log(log_.id);
+  const bool internal = is_internal_log(log_.id);
   // Internal logs are not paced, because a node cannot open its partitions without them.
   const auto takes_replica = [&](node_id node) {
     return internal || shard_.pace.may_add(node, now_ns);
@@ -275,7 +288,8 @@ void log_replica::follow_placement(std::uint64_t now_ns) {
   const auto takes_lead = [&](node_id node) {
     const bool lacks_bucket = log_.needs_bucket() && shard_.tiering->failover().avoids(node) &&
                               std::ranges::contains(placed.wanted, shard_.options.groups.self);
-    return leads_->wished || (!lacks_bucket && !shard_.pace.is_busy(node, now_ns));
+    return !may_be_unreadable_on(node) &&
+           (leads_->wished || (!lacks_bucket && !shard_.pace.is_busy(node, now_ns)));
   };
   const auto least_ns =
       least_term_ns(is_group_log(log_.id), shard_.options.groups.self, placed.wanted, placed.mute);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "actors/messages/group_logs.hpp"
-#include "actors/messages/internal_logs.hpp"
 #include "actors/messages/move_throttle.hpp"
 #include "actors/messages/position_messages.hpp"
 #include "actors/messages/state_messages.hpp"
@@ -74,9 +73,9 @@ void log_replica::begin(const cluster::replica_identity& who, cluster::opened_re
                   {"reason", "votes.log lacks the term of the log's last batch"}});
   // The internal logs keep all heartbeats, because clients wait until each node knows a commit.
   auto places = shard_.replica_places;
-  places.chosen.sparse_heartbeats = log_.id != meta_log && !is_group_log(log_.id);
+  places.chosen.sparse_heartbeats = !is_internal_log(log_.id);
   // The internal logs are few, and everything else waits for their leaders.
-  places.chosen.elections_take_turns = log_.id != meta_log && !is_group_log(log_.id);
+  places.chosen.elections_take_turns = !is_internal_log(log_.id);
   if (!shard_.options.groups.alone)
     places.chosen.links = &shard_.peers.links_of(log_.id);
   replica_ = std::make_unique<cluster::replica>(places, log_.config.policy, who, std::move(found),
@@ -144,8 +143,10 @@ void log_replica::settle() {
   // The replica finds damage in its front part when it copies or changes that.
   if (files.front() != nullptr && files.damage().has_news())
     shard_.damage->damage_changed(files);
-  if (log_.id == meta_log || is_group_log(log_.id))
+  if (is_internal_log(log_.id)) {
     report_settled();
+    report_corruption();
+  }
   if (!current_ && has_caught_up()) {
     current_ = true;
     shard_.send(shard_.routes.metadata, replica_current{log_.id});
@@ -164,7 +165,7 @@ void log_replica::settle() {
 // damaged replica of an internal log is not rebuilt, and would keep its node from being ready.
 bool log_replica::has_caught_up() const {
   const auto self = shard_.options.groups.self;
-  const bool internal = log_.id == meta_log || is_group_log(log_.id);
+  const bool internal = is_internal_log(log_.id);
   if (internal && (log_.is_damaged() || core().stands_apart()))
     return true;
   const auto& log = core().log();
@@ -407,7 +408,7 @@ std::uint64_t log_replica::fetch_bytes(const cluster::fetch_request& what) const
   std::uint64_t bytes = what.bytes_max;
   if (const auto* throttle = throttle_of(what.to))
     bytes = throttle->read_bytes(what.to, bytes);
-  if (log_.id == meta_log || is_group_log(log_.id) || !moves_to(what.to))
+  if (is_internal_log(log_.id) || !moves_to(what.to))
     return bytes;
   return std::min(bytes, shard_.moves->read_bytes({log_.id, what.to}));
 }
@@ -415,7 +416,7 @@ std::uint64_t log_replica::fetch_bytes(const cluster::fetch_request& what) const
 // The internal logs are small, and the node needs them first: they do not wait for the partitions.
 std::optional<cluster::read_permit> log_replica::permit_fetch(cluster::replica& who,
                                                               const cluster::fetch_request& what) {
-  if (log_.id == meta_log || is_group_log(log_.id))
+  if (is_internal_log(log_.id))
     return cluster::read_permit{};
   const bool paced =
       moves_to(what.to) && !shard_.moves->may_read({log_.id, what.to}, visible_.end,

@@ -263,6 +263,8 @@ class log_replica final : private cluster::replica_owner {
   void watch_disk();
   bool hand_over_if_blocked(std::uint64_t now_ns);
   [[nodiscard]] bool has_damaged_batch() const;
+  [[nodiscard]] bool may_be_unreadable_on(node_id node) const;
+  void report_corruption();
   bool hand_over_if_damaged(std::uint64_t now_ns);
   [[nodiscard]] bool may_hand_back(node_id to, std::uint64_t now_ns);
   void follow_placement(std::uint64_t now_ns);
@@ -287,6 +289,7 @@ class log_replica final : private cluster::replica_owner {
   std::optional<term> settled_in_; // the reader of an internal log knows all earlier terms' end
   bool settling_ = false;          // The call of cluster::replica::settle() is under way.
   bool damaged_ = false;
+  bool reported_corrupted_ = false; // The metadata actor was last told this of an internal log.
   cluster::campaign_stage stage_ = cluster::campaign_stage::none; // The election_queue knows this.
   std::uint64_t grew_ns_ = 0; // Readers last got more records at this time.
   bool has_losses_ = false;   // the Raft group is to continue without lost nodes

@@ -44,6 +44,10 @@ void placement_pace::heard(node_id node, std::optional<wire::unready_reason> unr
                         unready != unready_reason::disk_hangs;
 }
 
+void placement_pace::heard_of_corruption(node_id node, bool corrupted) {
+  nodes_[node].internal_log_corrupted = corrupted;
+}
+
 void placement_pace::withhold(node_id node, std::uint64_t until_ns) {
   auto& busy_until_ns = nodes_[node].busy_until_ns;
   busy_until_ns = std::max(busy_until_ns, until_ns);
@@ -52,6 +56,11 @@ void placement_pace::withhold(node_id node, std::uint64_t until_ns) {
 bool placement_pace::is_busy(node_id node, std::uint64_t now_ns) const {
   const auto there = nodes_.find(node);
   return there != nodes_.end() && (!there->second.serves || now_ns < there->second.busy_until_ns);
+}
+
+bool placement_pace::has_corrupted_internal_log(node_id node) const {
+  const auto there = nodes_.find(node);
+  return there != nodes_.end() && there->second.internal_log_corrupted;
 }
 
 } // namespace lance::actors

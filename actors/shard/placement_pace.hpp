@@ -34,11 +34,15 @@ class placement_pace {
   /// Notes why `node` says that it is not ready. An empty `unready` means that no reason is known.
   /// An `impaired` node says that it leaves its logs to the other nodes.
   void heard(node_id node, std::optional<wire::unready_reason> unready, bool impaired = false);
+  /// Notes whether `node` says that one of its internal logs has a corrupted batch.
+  void heard_of_corruption(node_id node, bool corrupted);
   /// Keeps `node` from being handed logs before that time.
   void withhold(node_id node, std::uint64_t until_ns);
   /// A node is too busy to lead while it starts or stops, while its disk hangs, while it is
   /// impaired, and while replicas wait to be added to it.
   [[nodiscard]] bool is_busy(node_id node, std::uint64_t now_ns) const;
+  /// The leader of an internal log has to read all of it, which such a node may be unable to do.
+  [[nodiscard]] bool has_corrupted_internal_log(node_id node) const;
 
  private:
   struct node_load {
@@ -47,6 +51,7 @@ class placement_pace {
     std::uint64_t busy_until_ns = 0;
     // A node may be unable to serve clients although its replicas follow their leaders.
     bool serves = true;
+    bool internal_log_corrupted = false;
   };
 
   unsigned replica_share_;

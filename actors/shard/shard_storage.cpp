@@ -171,6 +171,7 @@ caf::behavior shard_storage::start() {
         if (!shard_.peers.accepts_from(heard.peer))
           return;
         shard_.pace.heard(heard.peer, heard.what.unready, heard.what.impaired.has_value());
+        shard_.pace.heard_of_corruption(heard.peer, heard.what.internal_log_corrupted);
         shard_.impairment.judge().heard(heard.peer, heard.what);
         if (shard_.tiering != nullptr)
           shard_.tiering->failover().set_peer(heard.peer, heard.what.reads_bucket);
@@ -400,6 +401,7 @@ void shard_storage::peer_linked(const peer_link& link) {
   // sends no conditions.
   if (change == peer_lines::change::lost) {
     shard_.pace.heard(link.peer, std::nullopt);
+    shard_.pace.heard_of_corruption(link.peer, false);
     shard_.impairment.judge().unlinked(link.peer);
   } else {
     shard_.impairment.judge().linked(link.peer);

@@ -55,6 +55,12 @@ TEST_CASE("the condition of a node names its impairment") {
   CHECK(decoded(encode(condition)) == condition);
 }
 
+TEST_CASE("node condition: names a corrupted internal log") {
+  const node_condition condition{.version = "0.6.0", .internal_log_corrupted = true};
+  CHECK(encode(condition) == R"({"internal_log":"corrupted","version":"0.6.0"})");
+  CHECK(decoded(encode(condition)) == condition);
+}
+
 TEST_CASE("node condition: the longest one with a transaction fits its frame") {
   const std::string quotes(condition_text_bytes_max, '"');
   node_condition condition{quotes, quotes, unready_reason::metadata_read_only, true,

@@ -76,6 +76,16 @@ TEST_CASE("a node is handed no logs while its disk hangs, or while it is impaire
   CHECK_FALSE(pace.is_busy(empty_node, refill_ns));
 }
 
+TEST_CASE("a node with a corrupted internal log may still lead partitions") {
+  placement_pace pace{1};
+  pace.heard_of_corruption(empty_node, true);
+  CHECK(pace.has_corrupted_internal_log(empty_node));
+  CHECK_FALSE(pace.has_corrupted_internal_log(full_node));
+  CHECK_FALSE(pace.is_busy(empty_node, refill_ns));
+  pace.heard_of_corruption(empty_node, false);
+  CHECK_FALSE(pace.has_corrupted_internal_log(empty_node));
+}
+
 TEST_CASE("a node that clients may not find yet gets replicas, and no leadership") {
   placement_pace pace{1};
   const auto found_ns = refill_ns + 30 * s_in_ns;

@@ -328,6 +328,61 @@ class LostBytes(LoneNode):
         self.assert_ends("records_missing")
 
 
+class CorruptedLeader(Operator):
+    """Node 1 cannot read its replica of an internal log, and is elected all the same: node 2 is
+    down, and node 3 lacks the newest batches."""
+
+    def elect_corrupted(self, log, text):
+        cluster = clusters.Cluster(3, each=lambda _: {"env": harness.WITHOUT_WAL})
+        self.enterContext(cluster).wait_healthy()
+        self.servers = cluster.servers
+        self.lnc("topic", "create", "t")
+        self.lnc("topic", "create", "invoices")
+        for record in RECORDS:
+            self.lnc("produce", "-t", "t", "--idempotent", "--data", record)
+        self.commit("billing", 1)
+        segments = {node.number: pathlib.Path(node.data_dir, "segments", log) for node in cluster}
+        wait_for(lambda: any(text in path.read_bytes() for path in segments[3].rglob("*.lnc")))
+        self.assertEqual(cluster[3].stop(), 0)
+        for change in (("topic", "set", "invoices", "--max-age", "90d"),
+                       ("group", "reset", "billing", "-t", "t", "--to", "record:2")):
+            wait_for(lambda change=change: self.lnc(*change, code=None).code, equals=0, every=0.2)
+        cluster.kill([2])
+        self.assertEqual(cluster[1].stop(), 0)
+        corrupt_first(segments[1], text)
+        cluster.launch([1, 3])
+        self.assert_logged("event=batch_damaged", cluster[1])
+        self.servers = cluster[3].server
+        return cluster
+
+    def assert_serves_and_is_repaired(self, cluster, log):
+        cluster.launch([2])
+        wait_for(lambda: self.lnc("consume", "-t", "t", "--group", "billing", code=None).lines(),
+                 equals=RECORDS[2:], every=0.2)
+
+        def proposes_to_empty():
+            return any(each["partitions"][0]["topic"] == log and
+                       "node 1, and start it on an empty data directory" in each["remedy"]
+                       for each in self.findings("corrupted") or [])
+
+        wait_for(proposes_to_empty, every=0.2, show=lambda: self.findings("corrupted"))
+        cluster.kill([1])
+        cluster.wipe(1)
+        cluster.start([1])
+        self.assert_ends("corrupted")
+
+    def test_the_controller_moves_to_an_intact_node(self):
+        cluster = self.elect_corrupted("__meta", b"invoices")
+        wait_for(lambda: cluster.leader_of(clusters.META) is cluster[3], show=cluster[1].log_tail)
+        self.assert_serves_and_is_repaired(cluster, "__meta")
+
+    def test_the_coordinator_moves_to_an_intact_node(self):
+        cluster = self.elect_corrupted("__groups", b"billing")
+        log = int(re.search(r"event=batch_damaged log=(\d+)", cluster[1].log())[1])
+        wait_for(lambda: cluster.leader_of(log) is cluster[3], show=cluster[1].log_tail)
+        self.assert_serves_and_is_repaired(cluster, "__groups")
+
+
 class Nodes(Operator):
     """The nodes are patient. Otherwise health calls a node offline that stands still for seconds,
     and an election fails the commands that lnc does not repeat, such as `cluster remove`."""
