@@ -27,6 +27,7 @@ LICENSE = "Apache-2.0"
 # Linked into the tarball's programs, or shipped beside them.
 ONLY_IN_TARBALL = ("libssl-dev",)
 OF_THE_COMPILER = ("libstdc++6", "libgcc-s1")
+CROSS_COMPILER = os.path.join("build", "tools", "arm64-g++")
 PACKAGES = os.path.join("build", "packages")
 
 
@@ -125,6 +126,11 @@ def versions(packages: list[str]) -> dict[str, str]:
     return dict(line.split() for line in told.splitlines())
 
 
+def compiler_libraries(compiler: str, suffix: str = "") -> dict[str, str]:
+    gcc = subprocess.check_output([*compiler.split(), "-dumpfullversion"], text=True).strip()
+    return {name + suffix: gcc for name in OF_THE_COMPILER}
+
+
 def spdx_id(name: str) -> str:
     """Such names have letters, digits, dots and hyphens only."""
     return "SPDXRef-" + name.replace("+", "p")
@@ -133,8 +139,9 @@ def spdx_id(name: str) -> str:
 def contents(version: str) -> dict[str, object]:
     """The libraries in the programs, in the form of SPDX 2.3."""
     libraries = versions([*read(os.path.join(HERE, "libraries")).split(), *ONLY_IN_TARBALL])
-    gcc = subprocess.check_output(["c++", "-dumpfullversion"], text=True).strip()
-    libraries |= dict.fromkeys(OF_THE_COMPILER, gcc)
+    libraries |= compiler_libraries(os.environ.get("CXX") or "c++")
+    if os.path.isdir(os.path.join(PACKAGES, "arm64")):
+        libraries |= compiler_libraries(CROSS_COMPILER, "-arm64-cross")
     commit = git("rev-parse", "HEAD")
     time = datetime.datetime.fromtimestamp(int(git("log", "-1", "--format=%ct")), datetime.UTC)
 
