@@ -2,8 +2,6 @@
 
     memory_test.py <bindir>"""
 
-import unittest
-
 from tests.system.lib import harness
 from tests.system.lib.waiting import wait_for
 
@@ -17,7 +15,7 @@ def on_cores(cores):
                                "PRETENDED_CPUS": str(cores), "LANCE_LANES_IDLE": "park"})
 
 
-class Memory(unittest.TestCase):
+class Memory(harness.Test):
     def carry(self, broker, topic, line):
         made = broker.lnc("produce", "--topic", topic, stdin=line * 150_000)
         self.assertEqual(made.code, 0, made)
@@ -25,8 +23,9 @@ class Memory(unittest.TestCase):
 
     def test_it_comes_with_load_and_leaves_after_it(self):
         brokers = [on_cores(cores).start() for cores in (1, 12)]  # one lane, and three for a shard
-        for broker in brokers:
+        for broker, lanes in zip(brokers, ("1 ", r"(?!1 )\d"), strict=True):
             self.addCleanup(broker.kill)
+            self.assert_logged(f"event=serving .* lanes={lanes}", broker)
             self.assertLess(broker.rss(), IDLE)
             for topic in ("before", "after"):
                 self.assertEqual(broker.lnc("topic", "create", topic, "--partitions", "40").code, 0)

@@ -305,6 +305,7 @@ class Cores(Limits):
     def start_on(self, cores, config=""):
         self.start(config, env={"LD_PRELOAD": harness.program("many_cpus.so"),
                                 "PRETENDED_CPUS": str(cores)})
+        self.assert_logged(r"event=serving .* lanes=(?!1 )\d")
 
     def served(self, count):
         """Opens so many connections, and returns those that the node answers."""
