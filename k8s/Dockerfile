@@ -12,8 +12,8 @@ RUN apt-get update \
 # Debian 12 lacks GCC 16, CMake 4.4 and Python 3.15, so micromamba fetches them.
 COPY --from=micromamba /bin/micromamba /usr/local/bin/
 COPY dev .
-COPY tests/install_tools.sh tests/
-RUN ./dev setup programs && tests/install_tools.sh python
+COPY config/toolchain.sh config/
+RUN ./dev setup programs && config/toolchain.sh python
 COPY . .
 # For `lnc cluster nodes`: --build-arg LANCE_COMMIT=$(git rev-parse --short HEAD)
 ARG LANCE_COMMIT

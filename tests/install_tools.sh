@@ -1,18 +1,11 @@
 #!/usr/bin/env bash
-# Installs the compilers and the pinned tools of the tests into build/tools.
-# ./dev calls it after Debian's packages.
+# Installs the pinned tools of the tests into build/tools. ./dev calls it after Debian's packages.
 #
 #   install_tools.sh [TOOL...]    without a name, all that ./dev test needs
 #
-# A tool that cannot be installed is an error. A tool is installed again when it is missing, or
-# when its function here, which has its version, has changed.
-set -euo pipefail
-cd "$(dirname "$(readlink -f "$0")")/.."
-tools=$PWD/build/tools
-mkdir -p "$tools/installed"
-export PATH=$tools:$PATH PIP_ROOT_USER_ACTION=ignore
-
-at_least() { [ "$(printf '%s\n' "$1" "$2" | sort -V | head -n 1)" = "$1" ]; } # wanted found
+# The machine's own Node.js and Go are used if they are new enough.
+. "$(dirname "$(readlink -f "$0")")/../config/toolchain.sh"
+export PIP_ROOT_USER_ACTION=ignore
 
 pip_into() { # folder pip-argument...
   rm -rf "${tools:?}/$1"
@@ -30,78 +23,6 @@ apt_with() { # deb|deb-src suffix-of-the-suite apt-argument...
   mkdir -p lists/partial
   apt-get "${options[@]}" update
   apt-get "${options[@]}" "${@:3}"
-}
-
-# The machine's own GCC, CMake, Python, Node.js and Go are used if they are new enough.
-from_conda() { # folder what package...
-  command -v micromamba >/dev/null ||
-    { echo "LANCE needs $2. Install it, or install micromamba, which then fetches it."; return 1; }
-  rm -rf "${tools:?}/$1"
-  micromamba create -q -y -p "$tools/$1" -c conda-forge "${@:3}"
-}
-
-# Writes a script that calls a compiler. What it links finds the C++ library of GCC, except for the
-# packaged programs, which bring that library along.
-wrap_compiler() { # name gcc compiler option...
-  local library
-  library=$(dirname "$(readlink -f "$("$2" -print-file-name=libstdc++.so.6)")")
-  cat >"$tools/$1" <<SCRIPT
-#!/usr/bin/env bash
-[[ \$* == *'\$ORIGIN'* || \$* == *-static-libstdc++* ]] || set -- "\$@" -Wl,-rpath,${library@Q}
-exec $(printf '%q ' "${@:3}")"\$@"
-SCRIPT
-  chmod +x "$tools/$1"
-}
-
-# conda-forge's GCC comes without its own glibc here, and learns the folders of Debian's libraries.
-gcc_from_conda() { # folder what platform version machine package...
-  local gcc=$tools/$1/bin/$5-conda-linux-gnu-gcc
-  from_conda "$1" "$2" --no-deps {gcc_impl,gxx_impl,libgcc-devel,libstdcxx-devel}"_linux-$3=$4" \
-    {binutils_impl,ld_impl}"_linux-$3" "${@:6}"
-  { "$gcc" -dumpspecs && printf '*multilib:\n.:../lib:%s-linux-gnu ;\n\n' "$5"; } >specs
-  mv specs "$(dirname "$("$gcc" -print-libgcc-file-name)")/"
-}
-
-install_gcc() {
-  local name machine gcc
-  rm -f "$tools"/{cc,c++,gcc,g++}
-  ! is_present gcc || return 0
-  machine=$(uname -m) gcc=$tools/conda-gcc/bin/$(uname -m)-conda-linux-gnu
-  gcc_from_conda conda-gcc "GCC 16" "${machine/x86_64/64}" 16 "$machine" {libgcc,libstdcxx}=16
-  for name in cc c++ gcc g++; do wrap_compiler $name "$gcc-g++" "$gcc-$name" --sysroot=/; done
-}
-
-# config/packages/README.md says why this is not GCC 16.
-install_cross_gcc() {
-  local name gcc=$tools/conda-cross-gcc/bin/aarch64-conda-linux-gnu
-  gcc_from_conda conda-cross-gcc "a cross compiler for arm64" aarch64 15.2 aarch64 libgcc libstdcxx
-  for name in gcc g++; do wrap_compiler "arm64-$name" "$gcc-g++" "$gcc-$name"; done
-}
-
-gcc_folder() { dirname "$(readlink -f "$(env "$1" -print-libgcc-file-name)")"; } # compiler
-
-# Clang takes the C++ library of Debian's GCC unless it is given another.
-install_clang() {
-  local name
-  rm -f "$tools"/clang{,++}-22
-  ! is_present clang || return 0
-  for name in clang{,++}-22; do
-    wrap_compiler "$name" c++ "/usr/bin/$name" -Qunused-arguments "--gcc-install-dir=$(gcc_folder c++)"
-  done
-}
-
-install_cmake() {
-  rm -f "$tools"/{cmake,ctest}
-  ! is_present cmake || return 0
-  from_conda conda-cmake "CMake 4.4" cmake=4.4
-  ln -s conda-cmake/bin/{cmake,ctest} "$tools/"
-}
-
-install_python() {
-  rm -f "$tools/python3"
-  ! is_present python || return 0
-  from_conda conda-python "Python 3.15" python=3.15 pip
-  ln -s conda-python/bin/python3 "$tools/"
 }
 
 install_node() {
@@ -126,10 +47,10 @@ install_go() {
 }
 
 # Helm and kustomize do little work in a test, so a quick compilation is worth more than quick code.
-go_install() { # module@version [linker-flag...]
+go_install() { # module@version
   local host flags=()
   for host in github.com k8s.io sigs.k8s.io helm.sh; do flags+=("-gcflags=$host/...=-N -l -dwarf=false"); done
-  GOBIN=$tools go install "${flags[@]}" -ldflags="-s -w ${*:2}" "$1"
+  GOBIN=$tools go install "${flags[@]}" -ldflags="-s -w" "$1"
 }
 
 files_of_module() { # module@version file... into build/tools/kubernetes
@@ -202,11 +123,6 @@ install_docker() {
 
 is_present() { # tool
   case $1 in
-  gcc) at_least 16 "$(env c++ -dumpversion)" ;;
-  cross_gcc) [ -x "$tools/arm64-g++" ] ;;
-  clang) [ "$(gcc_folder clang++-22)" = "$(gcc_folder c++)" ] ;;
-  cmake) at_least "cmake version 4.4" "$(env cmake --version | sed -n 1p)" ;;
-  python) at_least "Python 3.15" "$(env python3 --version)" ;;
   go) at_least go1.27 "$(env go env GOVERSION)" ;;
   node) at_least v26 "$(env node --version)" ;;
   kustomize) command -v kubectl || [ -x "$tools/kustomize" ] ;;
@@ -220,16 +136,4 @@ is_present() { # tool
 }
 
 (($#)) || set -- go node clang_format prometheus kustomize helm hadolint schemas
-for tool; do
-  recipe=$(declare -f "install_$tool") || { echo "install_tools.sh: there is no tool '$tool'" >&2; exit 2; }
-  [[ $recipe != *pip_into* ]] || recipe+=$(python3 --version | cut -d . -f -2)
-  [ "$recipe" = "$(cat "$tools/installed/$tool" 2>/dev/null)" ] && is_present "$tool" && continue
-  rm -f "$tools/installed/$tool"
-  echo "installing $tool into build/tools"
-  scratch=$(mktemp -d)
-  trap 'tail -n 30 "$scratch/log" >&2; rm -rf "$scratch"; echo "$tool could not be installed" >&2' EXIT
-  (cd "$scratch"; "install_$tool") >"$scratch/log" 2>&1
-  trap - EXIT
-  rm -rf "$scratch"
-  echo "$recipe" >"$tools/installed/$tool"
-done
+install_missing is_present "$@"

@@ -12,7 +12,8 @@ programs=$PWD/build/package-programs # as deep as build/release, whose objects t
 client=$PWD/build/package-client
 jobs=${JOBS:-$(nproc)}
 machine=$(uname -m) architecture=$(dpkg --print-architecture 2>/dev/null || true)
-sysroot= toolchain=() isal_options=() compiler=c++ debians_compiler=/usr/bin/g++
+sysroot= toolchain=() isal_options=() compiler=${CXX:-c++} debians_compiler=/usr/bin/g++
+compiler=${compiler#ccache }
 runnable=$work/shared # The programs in this folder print the completions and the manual pages.
 if [ "${1:-}" = --cross ]; then
   out+=/arm64 work=$out/work programs+=-arm64 client+=-arm64 runnable=$work/emulated

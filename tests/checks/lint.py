@@ -100,7 +100,8 @@ def disguise(root: str, place: str, header: str) -> str:
 
 def gcc_folder() -> pathlib.Path:
     """Returns where clang finds the C++ library of the compiler that builds the programs."""
-    libgcc = subprocess.check_output(["c++", "-print-libgcc-file-name"], text=True)
+    compiler = os.environ.get("CXX") or "c++"
+    libgcc = subprocess.check_output([*compiler.split(), "-print-libgcc-file-name"], text=True)
     return pathlib.Path(libgcc.strip()).resolve().parent
 
 

@@ -34,7 +34,7 @@ class Release(unittest.TestCase):
         self.put(".gitignore", "/build/\n")
         self.put_script("config/packages/build.sh", "mkdir -p build/packages")
         self.put_script("config/packages/arm64/sysroot.sh", "")
-        self.put_script("tests/install_tools.sh", "")
+        self.put_script("config/toolchain.sh", "")
         self.put_script("build/tools/dpkg-query",  # all packages are installed, for ./dev
                         f'[ "$1" = -W ] && echo installed || exec {DPKG_QUERY} "$@"')
         self.environment["PATH"] = os.path.join(self.root, "build", "tools") + ":" + os.environ["PATH"]
@@ -127,6 +127,8 @@ class Release(unittest.TestCase):
         for name in ("debian-12/lance_2.0.0~deb12_amd64.deb", "lance-2.0.0-linux-x86_64.tar.gz",
                      "lance-1.2.3-linux-x86_64.tar.gz", "work/lance-2.0.0"):
             self.put(os.path.join(release.PACKAGES, name), name)
+        os.mkdir(os.path.join(place, "arm64"))
+        self.put_script(release.CROSS_COMPILER, "echo 15.2.0")
         self.release("finish", "2.0.0")
         sums = self.text("build/packages/SHA256SUMS")
         self.assertEqual([line.split()[1] for line in sums.splitlines()],
@@ -139,6 +141,7 @@ class Release(unittest.TestCase):
         self.assertEqual(named["lance"], "2.0.0")
         self.assertRegex(named["libcaf-dev"], r"^0\.17\.")
         self.assertIn("libstdc++6", named)
+        self.assertEqual(named["libstdc++6-arm64-cross"], "15.2.0")
         self.assertIn("libjs-dygraphs", named)
         for each in listed["packages"]:
             self.assertRegex(each["SPDXID"], r"^SPDXRef-[A-Za-z0-9.-]+$")

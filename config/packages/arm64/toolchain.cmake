@@ -1,7 +1,7 @@
 # CMake cross-compiles for arm64 with this file, against the libraries that sysroot.sh has unpacked.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-if(NOT CMAKE_CXX_COMPILER) # tests/install_tools.sh installs these two.
+if(NOT CMAKE_CXX_COMPILER) # config/toolchain.sh installs these two.
   get_filename_component(tools "${CMAKE_CURRENT_LIST_DIR}/../../../build/tools" ABSOLUTE)
   set(CMAKE_C_COMPILER "${tools}/arm64-gcc")
   set(CMAKE_CXX_COMPILER "${tools}/arm64-g++")
