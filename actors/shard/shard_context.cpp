@@ -74,7 +74,8 @@ void shard_context::forget(shard_log& log) {
   elections.update(log.id, cluster::campaign_stage::none, false);
   reports->forget(log);
   buffer_holders.erase(log.id.value);
-  ack_holders.erase(log.id.value);
+  if (log.holds_acks)
+    std::erase(ack_holders, log.id.value);
   finder.erase(log.id);
 }
 

@@ -141,7 +141,8 @@ struct shard_context final : private catch_up_host {
   shard_wal wal{*this};
   storage::append_arena copies_arena{*memory.copies}; ///< All followers append into it.
   std::set<std::uint32_t> buffer_holders; ///< Only these followers may have a buffer of their own.
-  std::set<std::uint32_t> ack_holders;    ///< Only these logs may have producers that wait.
+  /// Only these logs may have producers that wait. Each busy log enters the list once a second.
+  std::vector<std::uint32_t> ack_holders;
   cluster::replica_places replica_places;
   std::map<log_id, cluster::vote_record> votes; ///< as votes.log has them
   std::unordered_map<std::uint32_t, shard_log> logs;

@@ -329,7 +329,7 @@ void shard_storage::submit(storage::sealed_run& run, term in_term, std::span<pen
     log->acks.wait(each);
   }
   if (!std::exchange(log->holds_acks, true))
-    shard_.ack_holders.insert(id.value);
+    shard_.ack_holders.push_back(id.value);
   shard_.metrics.add(counter::batches_written, run.batches.size());
   // A stalled log writes nothing, so readers need not leave the disk to it.
   if (log->unwritten_ns == 0 && !run.empty() && log->reported_state != storage::log_state::stalled)
@@ -631,12 +631,14 @@ void shard_storage::report_stalls(std::uint64_t now_ns) {
   next_stall_report_ns_ = now_ns + s_in_ns;
   stall_list found;
   shard_.readers->find_stalls(now_ns, found);
-  auto& holders = shard_.ack_holders;
-  for (auto at = holders.begin(); at != holders.end();) {
-    auto& log = shard_.logs.at(*at);
+  std::erase_if(shard_.ack_holders, [this](std::uint32_t id) {
+    auto& log = shard_.logs.at(id);
     log.holds_acks = !log.acks.empty();
-    at = log.holds_acks ? std::next(at) : holders.erase(at);
-    if (!log.holds_acks || log.files == nullptr)
+    return !log.holds_acks;
+  });
+  for (const auto id : shard_.ack_holders) {
+    auto& log = shard_.logs.at(id);
+    if (log.files == nullptr)
       continue;
     const auto& oldest = log.acks.first();
     found.note(oldest.batch < log.files->durable_next() ? wire::stall_cause::replicas
