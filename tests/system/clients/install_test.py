@@ -248,9 +248,11 @@ def make_project(root):
 
 
 def build_project(root, url):
-    """Builds root/project: by FetchContent, or without a URL by add_subdirectory."""
+    """Builds root/project: by FetchContent, or without a URL by add_subdirectory. The library has to
+    build with the distribution's own compiler, which is older than the server's."""
     project = os.path.join(root, "project")
     run("cmake", "-S", project, "-B", project, "-G", "Ninja", "-DGIT_URL=" + url,
+        "-DCMAKE_C_COMPILER=/usr/bin/gcc", "-DCMAKE_CXX_COMPILER=/usr/bin/g++",
         "-DEXAMPLES=" + EXAMPLES, "-DCMAKE_CXX_COMPILER_LAUNCHER=" + (shutil.which("ccache") or ""))
     # A compiler cache has the client from the last run, wherever that took place.
     run("cmake", "--build", project, env={"CCACHE_BASEDIR": root, "CCACHE_NOHASHDIR": "1"})
