@@ -9,6 +9,9 @@ if(NOT caf_sources)
 endif()
 add_library(instrumented_caf STATIC ${caf_sources})
 target_compile_options(instrumented_caf PRIVATE -w)
+# CAF dereferences a null pointer to an empty tuple when it spawns its own actors. libstdc++ asserts on
+# that in unoptimised code, which Debian's binaries are not.
+target_compile_definitions(instrumented_caf PRIVATE _GLIBCXX_NO_ASSERTIONS)
 target_link_libraries(instrumented_caf PUBLIC Threads::Threads)
 set_target_properties(instrumented_caf PROPERTIES UNITY_BUILD OFF)
 add_library(caf::core ALIAS instrumented_caf)
