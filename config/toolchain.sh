@@ -86,7 +86,8 @@ install_python() {
 
 has_toolchain() { # tool
   case $1 in
-  gcc) [ -n "${CXX:-}" ] || at_least 16 "$(env c++ -dumpversion)" ;; # CMake checks a chosen compiler.
+  # A fetched compiler replaces only c++ and g++. CMake checks the version of any other.
+  gcc) [[ $cxx != [cg]++ ]] || at_least 16 "$(env "$cxx" -dumpversion)" ;;
   cross_gcc) [ -x "$tools/arm64-g++" ] ;;
   clang) [ "$(gcc_folder clang++-22)" = "$(gcc_folder "$cxx")" ] ;;
   cmake) at_least "cmake version 4.4" "$(env cmake --version | sed -n 1p)" ;;

@@ -42,6 +42,10 @@ class Fetching(unittest.TestCase):
         self.assertEqual(ran.returncode, 1, ran)
         self.assertIn("LANCE needs GCC 16. Install it, or install micromamba", ran.stderr)
 
+    def test_an_older_default_is_replaced_although_cxx_names_it(self):
+        ran = self.install_gcc("12", CXX="c++")
+        self.assertIn("LANCE needs GCC 16. Install it, or install micromamba", ran.stderr)
+
     def test_a_chosen_compiler_is_used_beside_an_older_default(self):
         ran = self.install_gcc("12", CXX="g++-16")
         self.assertEqual(ran.returncode, 0, ran)
