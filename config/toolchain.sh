@@ -17,7 +17,7 @@ from_conda() { # folder what package...
   command -v micromamba >/dev/null ||
     { echo "LANCE needs $2. Install it, or install micromamba, which then fetches it."; return 1; }
   rm -rf "${tools:?}/$1"
-  micromamba create -q -y -p "$tools/$1" -c conda-forge "${@:3}"
+  micromamba create -y -p "$tools/$1" -c conda-forge "${@:3}"
 }
 
 # Writes a script that calls a compiler. What it links finds the C++ library of GCC, except for the

@@ -77,7 +77,7 @@ install_kustomize() {
 }
 
 install_helm() {
-  if micromamba create -q -y --always-copy -p "$PWD/helm" -c conda-forge kubernetes-helm=4; then
+  if micromamba create -y --always-copy -p "$PWD/helm" -c conda-forge kubernetes-helm=4; then
     mv helm/bin/helm "$tools/"
   else
     go_install helm.sh/helm/v4/cmd/helm@v4.3.3
@@ -117,7 +117,7 @@ install_docker() {
     libip6tc2 libxtables12 libmnl0 libnetfilter-conntrack3 libnfnetlink0 libnftnl11
   for package in *.deb; do dpkg-deb --extract "$package" "$tools/docker"; done
   ln -s xtables-nft-multi "$tools/docker/usr/sbin/iptables"
-  micromamba create -q -y --always-copy -p "$PWD/compose" -c conda-forge docker-compose
+  micromamba create -y --always-copy -p "$PWD/compose" -c conda-forge docker-compose
   cp "$(find compose -type f -name docker-compose -print -quit)" "$tools/docker/usr/bin/"
 }
 

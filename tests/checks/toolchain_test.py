@@ -42,6 +42,15 @@ class Fetching(unittest.TestCase):
         self.assertEqual(ran.returncode, 1, ran)
         self.assertIn("LANCE needs GCC 16. Install it, or install micromamba", ran.stderr)
 
+    def test_a_failed_download_shows_its_cause(self):
+        micromamba = self.root / "bin" / "micromamba"
+        # With -q, the real program prints no errors either.
+        micromamba.write_text('#!/bin/bash\n[[ $* == *" -q "* ]] || echo no route; exit 1\n')
+        micromamba.chmod(0o755)
+        ran = self.install_gcc("12")
+        self.assertEqual(ran.returncode, 1, ran)
+        self.assertEqual(ran.stderr, "no route\ngcc could not be installed\n")
+
     def test_an_older_default_is_replaced_although_cxx_names_it(self):
         ran = self.install_gcc("12", CXX="c++")
         self.assertIn("LANCE needs GCC 16. Install it, or install micromamba", ran.stderr)

@@ -39,7 +39,7 @@ inside() {
 
 packages() {
   mkdir -p "$tools/deb"
-  [ -x "$tools/conda/bin/kubelet" ] || micromamba create -q -y --always-copy -p "$tools/conda" -c conda-forge \
+  [ -x "$tools/conda/bin/kubelet" ] || micromamba create -y --always-copy -p "$tools/conda" -c conda-forge \
     kubernetes-server=1.34 kubernetes-client=1.34 etcd coredns
   [ -x "$tools/deb/usr/sbin/runc" ] || (cd "$tools/deb" &&
     apt-get -qq download containerd runc containernetworking-plugins \

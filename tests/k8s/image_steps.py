@@ -70,7 +70,8 @@ class Stage:
         locale = {name: value for name, value in os.environ.items() if name.startswith(("LANG", "LC_"))}
         run(*NAMESPACES, "sh", "-c", f"{mounts} && exec {change}", cwd=self.root,
             env={"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
-                 "CCACHE_DIR": "/cache", "CURL_CA_BUNDLE": "/tmp/trusted.crt", **locale})
+                 "CCACHE_DIR": "/cache", "CURL_CA_BUNDLE": "/tmp/trusted.crt", "MAMBA_SSL_VERIFY": "/tmp/trusted.crt",
+                 **locale})
 
     def copy(self, words, stages):
         source = ROOT

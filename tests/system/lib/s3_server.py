@@ -39,7 +39,7 @@ def versitygw():
 
 def minio():
     return os.path.join(tools.installed("minio", MINIO, lambda place: tools.run(
-        "micromamba", "create", "-q", "-y", "--always-copy", "-p", os.path.join(place, "env"),
+        "micromamba", "create", "-y", "--always-copy", "-p", os.path.join(place, "env"),
         "-c", "conda-forge", MINIO)), "env", "bin", "minio")
 
 
