@@ -45,22 +45,24 @@ void check_claims(const nlohmann::json& claims) {
   }
 }
 
+// The point is the generator of P-256. It is parsed before the first input, whose time limit would
+// otherwise include the initialisation of OpenSSL.
+const auto trusted_keys = actors::signing_keys::parse(
+    R"({"keys":[{"kty":"EC","crv":"P-256","x":"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",)"
+    R"("y":"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}]})");
+
 void check_token(std::string_view text) {
-  // The point is the generator of P-256.
-  static const auto keys = actors::signing_keys::parse(
-      R"({"keys":[{"kty":"EC","crv":"P-256","x":"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",)"
-      R"("y":"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}]})");
-  LANCE_CHECK(keys.has_value());
+  LANCE_CHECK(trusted_keys.has_value());
   const auto token = actors::parse_jwt(text);
   if (!token)
     return check_reason(token.error());
-  LANCE_CHECK(keys->verify(*token) != actors::signature_verdict::valid, text.size());
+  LANCE_CHECK(trusted_keys->verify(*token) != actors::signature_verdict::valid, text.size());
   check_claims(token->claims);
 }
 
 } // namespace
 
-// A JSON value of one byte takes about 100 bytes, and OpenSSL sets itself up at the first input.
+// A JSON value of one byte takes about 100 bytes.
 const std::uint64_t allocated_bytes_max = 16 * MiB;
 
 void one_input(byte_view input) {
