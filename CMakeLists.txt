@@ -119,6 +119,9 @@ elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # it judges the code; clang only ha
   # What only another compiler than the tested one warns of stops no build.
   if(CMAKE_CXX_COMPILER_VERSION MATCHES "^16\\." AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     target_compile_options(lance_strict INTERFACE -Werror)
+  elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+    # A successful result<> is returned in registers, with the unset bytes of its error.
+    target_compile_options(lance_strict INTERFACE -Wno-maybe-uninitialized)
   endif()
 endif()
 if(LANCE_SANITIZE)
