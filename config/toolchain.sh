@@ -31,6 +31,7 @@ wrap_compiler() { # name gcc compiler option...
 exec $(printf '%q ' "${@:3}")"\$@"
 SCRIPT
   chmod +x "$tools/$1"
+  touch -r "$3" "$tools/$1" # The compiler cache takes a script with another time for a new compiler.
 }
 
 # conda-forge's GCC comes without its own glibc here, and learns the folders of Debian's libraries.

@@ -59,6 +59,13 @@ class Fetching(unittest.TestCase):
         ran = self.install_gcc("12", CXX="g++-16")
         self.assertEqual(ran.returncode, 0, ran)
 
+    def test_a_wrapper_has_the_time_of_its_compiler_which_the_compiler_cache_compares(self):
+        compiler = shutil.which("c++")
+        subprocess.run(["bash", "-c", '. "$1" && wrap_compiler wrapper "$2" "$2"', "bash",
+                        self.root / "config" / "toolchain.sh", compiler], check=True)
+        self.assertEqual((self.root / "build" / "tools" / "wrapper").stat().st_mtime_ns,
+                         pathlib.Path(compiler).stat().st_mtime_ns)
+
 
 class Configuring(unittest.TestCase):
     def test_cmake_names_the_required_compiler(self):
