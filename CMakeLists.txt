@@ -51,8 +51,8 @@ if(LANCE_SERVER)
   endif()
   if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS oldest_compiler)
     message(FATAL_ERROR "LANCE needs GCC 16 or clang 22, but ${CMAKE_CXX_COMPILER} has version "
-      "${CMAKE_CXX_COMPILER_VERSION}. With CXX unset, ./dev setup installs them. The client library "
-      "alone (-DLANCE_PROGRAMS=OFF) needs only C++20.")
+      "${CMAKE_CXX_COMPILER_VERSION}. With CXX unset, ./dev setup can install them. The client "
+      "library alone (-DLANCE_PROGRAMS=OFF) needs only C++20.")
   endif()
 endif()
 
