@@ -88,7 +88,8 @@ def build_librdkafka_tests(place, tests):
     """Test 0098 skips itself without RapidJSON, which is unpacked from Debian's package."""
     tools.run("apt-get", "-qq", "download", "rapidjson-dev", cwd=place)
     tools.run("dpkg-deb", "--extract", *glob.glob(os.path.join(place, "*.deb")), place)
-    tools.run("make", f"CXX=g++ -DWITH_RAPIDJSON=1 -isystem {place}/usr/include",
+    # RapidJSON 1.1.0 has an error in a template that nothing instantiates, and GCC 16 rejects it.
+    tools.run("make", f"CXX=g++ -Wno-template-body -DWITH_RAPIDJSON=1 -isystem {place}/usr/include",
               "0098-consumer-txn.o", cwd=tests)
     tools.run("make", "-j2", "build", cwd=tests)
 
