@@ -11,6 +11,8 @@ namespace lance::fuzz {
 
 namespace {
 
+constexpr std::size_t expanded_limit = 1 * MiB;
+
 void list(byte_view content) {
   auto summed = copy_of(content);
   wire::append_bytes(summed, wire::castagnoli(content));
@@ -39,12 +41,26 @@ std::vector<storage::hashed_record> read_all(storage::batch_records& records,
   return all;
 }
 
+// A valid input of 2 KiB can expand to the product's limit of 64 MiB, which takes longer than one
+// input may. The target `kafka` checks that the expander keeps the limit that it is given.
+bool expands_beyond_limit(byte_view batch) {
+  using wire::kafka::batch_head_bytes;
+  if (batch.size() < batch_head_bytes)
+    return false;
+  const auto codec = wire::kafka::read_batch_head(batch.data()).compression;
+  wire::kafka::expander expander;
+  const auto expanded = expander.expand(codec, batch.subspan(batch_head_bytes), expanded_limit);
+  return !expanded && expanded.error().code == errc::too_large;
+}
+
 void rewrite(bool is_record_batch, decisions& chosen) {
   storage::batch_image batch;
   batch.header.flags = is_record_batch ? storage::batch_flag::record_batch : 0;
   batch.header.record_count = chosen.byte();
   const unsigned pattern = chosen.byte();
   batch.payload = chosen.rest();
+  if (is_record_batch && expands_beyond_limit(batch.payload))
+    return;
   storage::batch_records records{{1, 2}};
   std::vector<bool> kept;
   std::vector<storage::hashed_record> expected;
@@ -62,8 +78,8 @@ void rewrite(bool is_record_batch, decisions& chosen) {
 
 } // namespace
 
-// The expander holds its previous buffer while that grows.
-const std::uint64_t allocated_bytes_max = 3 * wire::kafka::expanded_bytes_max;
+// An LZ4 frame can ask for blocks of 4 MiB, for which the expander and the library keep buffers.
+const std::uint64_t allocated_bytes_max = 32 * MiB;
 
 void one_input(byte_view input) {
   decisions chosen{input};
