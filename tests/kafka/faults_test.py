@@ -330,19 +330,24 @@ class Faults(harness.Test):
 
     def stored(self):
         """The values of each partition, from the first to the last."""
-        from confluent_kafka import Consumer, KafkaException, TopicPartition
+        from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
         consumer = Consumer({"bootstrap.servers": self.broker.servers, "group.id": "judge",
                              "enable.auto.commit": False, "log_level": LOG_LEVEL})
 
         def end_offsets():
-            return {number: consumer.get_watermark_offsets(TopicPartition(TOPIC, number),
-                                                           ANSWER_SECONDS)[1]
-                    for number in range(PARTITIONS)}
+            try:
+                return {number: consumer.get_watermark_offsets(TopicPartition(TOPIC, number),
+                                                               PATIENCE)[1]
+                        for number in range(PARTITIONS)}
+            except KafkaException as error:
+                # Leaderships still return to restarted nodes, and librdkafka does not retry.
+                if error.args[0].code() != KafkaError.NOT_LEADER_FOR_PARTITION:
+                    raise
+                return None
 
-        # Leaderships still return to restarted nodes, and librdkafka does not retry this query.
-        ends = wait_for(end_offsets, retry_on=KafkaException, what="each leader gives its end offset",
-                        seconds=PATIENCE, show=self.broker.log_tail)
+        ends = wait_for(end_offsets, what="each leader gives its end offset", seconds=PATIENCE,
+                        show=self.broker.log_tail)
         consumer.assign([TopicPartition(TOPIC, number, 0) for number in ends])
         found = {number: [] for number in ends}
         deadline = time.monotonic() + PATIENCE
