@@ -41,8 +41,8 @@ std::vector<storage::hashed_record> read_all(storage::batch_records& records,
   return all;
 }
 
-// A valid input of 2 KiB can expand to the product's limit of 64 MiB, which takes longer than one
-// input may. The target `kafka` checks that the expander keeps the limit that it is given.
+// A short input can make the expander allocate the product's limit of 64 MiB, which the campaign
+// forbids. The target `kafka` checks that the expander keeps the limit that it is given.
 bool expands_beyond_limit(byte_view batch) {
   using wire::kafka::batch_head_bytes;
   if (batch.size() < batch_head_bytes)
