@@ -68,7 +68,7 @@ std::optional<former_end> end_behind(const opening_log& log, batch_number next) 
   std::optional<former_end> end;
   if (const auto noted = noted_extent(log); noted && noted->what.end.number > next)
     end = {noted->what.end, noted->exact};
-  if (log.environment.copied || log.policy.replicated)
+  if (log.environment.copied)
     return end;
   if (const auto indexed = indexed_end(log, next);
       indexed && (!end || indexed->number > end->place.number))

@@ -5,6 +5,7 @@
 
 #include "storage/format/layout.hpp"
 #include "storage/node/log_extents.hpp"
+#include "storage/recovery/cut_log.hpp"
 #include "storage/recovery/open_log.hpp"
 #include "tests/storage/bench_of_log.hpp"
 #include "tests/storage/disk_in_front.hpp"
@@ -22,11 +23,18 @@ setup of_single_node() {
   return how;
 }
 
+setup of_replica() {
+  setup how;
+  how.policy.unshared = false;
+  how.policy.replicated = true;
+  return how;
+}
+
 // Four closed segments of three batches with 1,000 bytes and a record each, and what is known of
 // them since the last orderly end.
 struct stopped_node {
-  explicit stopped_node(setup how = of_single_node())
-      : bench(door, std::move(how), [this] { return door.step(); }) {
+  explicit stopped_node(setup how = of_single_node(), std::uint64_t seed = 5)
+      : door(seed), bench(door, std::move(how), [this] { return door.step(); }) {
     REQUIRE(door.make_directories("data"));
     start();
     for (int i = 0; i < 4; ++i) {
@@ -89,7 +97,7 @@ struct stopped_node {
     bench.verify_all(at);
   }
 
-  sim_disk door{5};
+  sim_disk door;
   std::uint64_t incarnation = 1;
   std::optional<log_extents> extents;
   log_bench bench;
@@ -222,10 +230,7 @@ TEST_CASE("where nothing is known nothing is missed", "[missing]") {
 }
 
 TEST_CASE("a replica that lacks what it had is damaged, and gives out no number", "[missing]") {
-  auto how = of_single_node();
-  how.policy.unshared = false;
-  how.policy.replicated = true;
-  stopped_node here{how};
+  stopped_node here{of_replica()};
   SECTION("the newest segment") {
     here.remove(3);
   }
@@ -240,11 +245,47 @@ TEST_CASE("a replica that lacks what it had is damaged, and gives out no number"
   CHECK(here.bench.append_next(100).error().code == errc::read_only);
 }
 
+TEST_CASE("a replica misses a segment that began after its extent was saved", "[missing]") {
+  stopped_node here{of_replica()};
+  here.start();
+  here.bench.append_durably(3, 1000);
+  const bool is_closed = GENERATE(true, false);
+  CAPTURE(is_closed);
+  if (is_closed)
+    here.bench.end_segment();
+  here.bench.tick(); // The tick writes the index.
+  here.bench.settle();
+  here.bench.stop();
+  const auto kind =
+      is_closed ? layout::file_kind::closed_segment : layout::file_kind::active_segment;
+  REQUIRE(here.door.remove(here.files(kind).back()));
+  for (int starts = 0; starts < 2; ++starts) {
+    here.start();
+    CHECK(here.bench.log().state() == log_state::damaged);
+    CHECK(here.bench.log().recovered().damaged_at == batch_number{13});
+    here.bench.stop();
+  }
+}
+
+TEST_CASE("a replica is not damaged by a crash during its own truncation", "[missing]") {
+  for (unsigned deeds = 0; deeds < 30; ++deeds)
+    for (std::uint64_t seed = 0; seed < 8; ++seed) {
+      CAPTURE(deeds, seed);
+      stopped_node here{of_replica(), seed};
+      here.start();
+      const auto id = here.bench.log().id();
+      here.extents->forget_if_longer(id, batch_number{4});
+      here.bench.stop();
+      stopping_disk dying{here.door, deeds};
+      (void)cut_log(dying, directory, {id, batch_number{4}, batch_number{}, term{}});
+      here.door.crash();
+      here.start();
+      CHECK(here.bench.log().state() == log_state::open);
+    }
+}
+
 TEST_CASE("a replica that has moved away returns as a new one after a crash", "[missing]") {
-  auto how = of_single_node();
-  how.policy.unshared = false;
-  how.policy.replicated = true;
-  stopped_node here{how};
+  stopped_node here{of_replica()};
   here.start();
   const auto moved = here.bench.log().id();
   // Another log has an end that may not be flushed yet, which the file must not get.
@@ -267,10 +308,7 @@ TEST_CASE("a replica that has moved away returns as a new one after a crash", "[
 }
 
 TEST_CASE("a replica that drops noted batches itself is not damaged after a crash", "[missing]") {
-  auto how = of_single_node();
-  how.policy.unshared = false;
-  how.policy.replicated = true;
-  stopped_node here{how};
+  stopped_node here{of_replica()};
   here.start();
   const auto id = here.bench.log().id();
   here.extents->forget_if_longer(id, batch_number{13});
