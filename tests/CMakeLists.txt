@@ -123,7 +123,7 @@ if(LANCE_SANITIZE MATCHES "thread") # all else of storage runs on one thread: no
 endif()
 lance_test(storage lance_sim_disk)
 if(NOT LANCE_SANITIZE MATCHES "thread") # These have one thread; ./dev sanitize runs the actors.
-  lance_test(wire nlohmann_json::nlohmann_json PkgConfig::LZ4)
+  lance_test(wire nlohmann_json::nlohmann_json PkgConfig::LZ4 PkgConfig::ZSTD)
   lance_test(cluster lance_model_cluster lance_sim_disk nlohmann_json::nlohmann_json)
   lance_test(config)
   lance_test(doctor)

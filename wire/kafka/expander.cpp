@@ -67,6 +67,50 @@ lz4_plan plan_lz4(byte_view frame) noexcept {
   return plan;
 }
 
+// Returns the most that the blocks of a Zstandard frame may expand to (RFC 8878, section 3.1.1).
+// The library has checked that the frame ends with its last block.
+std::size_t zstd_frame_bound(byte_view frame) noexcept {
+  enum block_type : std::uint8_t { raw, repeated_byte, compressed };
+  constexpr std::size_t block_header_bytes = 3;
+  constexpr std::array<std::size_t, 4> dictionary_id_bytes{0, 1, 2, 4};
+  constexpr std::array<std::size_t, 4> content_size_bytes{0, 2, 4, 8};
+  const auto byte_at = [&](std::size_t at) { return std::to_integer<std::size_t>(frame[at]); };
+  const auto descriptor = byte_at(4);
+  const auto size_bytes = content_size_bytes[descriptor >> 6U];
+  // A single segment has no window descriptor, and a content size of at least one byte.
+  const bool is_single_segment = (descriptor & 0x20U) != 0;
+  auto at = 5 + dictionary_id_bytes[descriptor & 3U] +
+            (is_single_segment ? std::max<std::size_t>(size_bytes, 1) : size_bytes + 1);
+  std::size_t bound = 0;
+  for (bool is_last = false; !is_last;) {
+    const auto header = byte_at(at) | byte_at(at + 1) << 8U | byte_at(at + 2) << 16U;
+    const auto type = (header >> 1U) & 3U;
+    const auto size = header >> 3U;
+    is_last = (header & 1U) != 0;
+    bound += type == compressed ? std::size_t{ZSTD_BLOCKSIZE_MAX} : size;
+    at += block_header_bytes + (type == repeated_byte ? 1 : size);
+  }
+  return bound;
+}
+
+// Returns false if well-formed frames of these sizes would fit into `room` bytes, or if the frames
+// are malformed. The library reports some corrupted blocks as a lack of room, whatever the room is.
+bool may_need_more_room(byte_view packed, std::size_t room) noexcept {
+  std::size_t bound = 0;
+  while (!packed.empty() && bound <= room) {
+    const auto bytes = ZSTD_findFrameCompressedSize(packed.data(), packed.size());
+    if (ZSTD_isError(bytes) != 0)
+      return false;
+    const auto magic = load_le<std::uint32_t>(packed.data());
+    if (magic == ZSTD_MAGICNUMBER)
+      bound += zstd_frame_bound(packed.first(bytes));
+    else if ((magic & ZSTD_MAGIC_SKIPPABLE_MASK) != ZSTD_MAGIC_SKIPPABLE_START)
+      return true; // Frames from before Zstandard 0.8 have other blocks.
+    packed = packed.subspan(bytes);
+  }
+  return bound > room;
+}
+
 using packed_records = result<std::vector<std::byte>>;
 
 packed_records compress_gzip(byte_view records) {
@@ -282,7 +326,8 @@ result<byte_view> expander::expand_zstd(byte_view packed, std::size_t most) {
         ZSTD_decompressDCtx(context.get(), room_.get(), room_bytes_, packed.data(), packed.size());
     if (ZSTD_isError(made) == 0)
       return made <= most ? result<byte_view>{room().first(made)} : fail(errc::too_large);
-    if (ZSTD_getErrorCode(made) != ZSTD_error_dstSize_tooSmall)
+    if (ZSTD_getErrorCode(made) != ZSTD_error_dstSize_tooSmall ||
+        !may_need_more_room(packed, room_bytes_))
       return fail(errc::invalid_request);
     if (room_bytes_ >= most)
       break;

@@ -1,10 +1,13 @@
 #include "wire/kafka/expander.hpp"
 
 #include <algorithm>
+#include <array>
+#include <memory>
 #include <random>
 
 #include <catch2/catch.hpp>
 #include <lz4frame.h>
+#include <zstd.h>
 
 #include "runtime/types.hpp"
 #include "tests/wire/kafka/golden.hpp"
@@ -122,6 +125,45 @@ TEST_CASE("expander: nothing, and what is cut off") {
   }
   for (std::size_t length = 0; length < packed->size(); ++length)
     CHECK(error_of(codec::lz4, byte_view{*packed}.first(length), 1000) == errc::invalid_request);
+}
+
+TEST_CASE("zstd: a block that expands beyond the format's limit is invalid, not too large") {
+  // Each sequence makes 65,540 bytes, and a block may have 128 KiB.
+  const auto one_sequence = test::from_hex("28b52ffd005855000009610154010034000001");
+  const auto three_sequences = test::from_hex("28b52ffd00587500001961035401003400000000000001");
+  expander with;
+  CHECK(with.expand(codec::zstd, one_sequence, 64 * MiB).value().size() == 65'540);
+  CHECK(error_of(codec::zstd, three_sequences, 64 * MiB) == errc::invalid_request);
+}
+
+TEST_CASE("zstd: the buffer grows for every form of frame and block") {
+  std::mt19937 random{1};
+  test::buffer noise(400'000);
+  std::ranges::generate(noise, [&] { return static_cast<std::byte>(random()); });
+  // They make raw blocks, compressed blocks, and blocks of one repeated byte.
+  const std::array contents{noise, letters_of(noise.size()), test::buffer(noise.size())};
+  const auto& plain = contents.at(GENERATE(0U, 1U, 2U));
+  const bool has_size = GENERATE(true, false);
+  const bool has_checksum = GENERATE(true, false);
+  const auto frame_bytes = GENERATE(as<std::size_t>{}, 200, 50'000, 400'000);
+  CAPTURE(has_size, has_checksum, frame_bytes);
+  const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context{ZSTD_createCCtx(),
+                                                                     &ZSTD_freeCCtx};
+  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_contentSizeFlag, has_size ? 1 : 0);
+  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, has_checksum ? 1 : 0);
+  auto packed = test::from_hex("502a4d18020000006869"); // A skippable frame comes first.
+  test::buffer frame(ZSTD_compressBound(frame_bytes));
+  for (std::size_t at = 0; at < plain.size(); at += frame_bytes) {
+    const auto made =
+        ZSTD_compress2(context.get(), frame.data(), frame.size(), plain.data() + at, frame_bytes);
+    REQUIRE(ZSTD_isError(made) == 0);
+    packed.append_range(byte_view{frame}.first(made));
+  }
+  expander with;
+  const auto expanded = with.expand(codec::zstd, packed, plain.size());
+  REQUIRE(expanded);
+  CHECK(std::ranges::equal(*expanded, plain));
+  CHECK(error_of(codec::zstd, packed, plain.size() - 1) == errc::too_large);
 }
 
 TEST_CASE("snappy: literals and copies of every form") {
