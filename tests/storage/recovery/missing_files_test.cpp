@@ -268,7 +268,8 @@ TEST_CASE("a replica misses a segment that began after its extent was saved", "[
 }
 
 TEST_CASE("a replica is not damaged by a crash during its own truncation", "[missing]") {
-  for (unsigned deeds = 0; deeds < 30; ++deeds)
+  constexpr unsigned all_deeds = 30;
+  for (unsigned deeds = 0; deeds <= all_deeds; ++deeds)
     for (std::uint64_t seed = 0; seed < 8; ++seed) {
       CAPTURE(deeds, seed);
       stopped_node here{of_replica(), seed};
@@ -277,10 +278,14 @@ TEST_CASE("a replica is not damaged by a crash during its own truncation", "[mis
       here.extents->forget_if_longer(id, batch_number{4});
       here.bench.stop();
       stopping_disk dying{here.door, deeds};
-      (void)cut_log(dying, directory, {id, batch_number{4}, batch_number{}, term{}});
+      const auto cut = cut_log(dying, directory, {id, batch_number{4}, batch_number{}, term{}});
       here.door.crash();
       here.start();
       CHECK(here.bench.log().state() == log_state::open);
+      if (deeds == all_deeds) { // So the crashes have met every step of the truncation.
+        CHECK(cut);
+        CHECK(here.bench.log().durable_next() == batch_number{4});
+      }
     }
 }
 
