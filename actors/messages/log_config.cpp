@@ -25,6 +25,7 @@ open_log log_config_of(const node_log_options& node, const cluster::topic& topic
   policy.direct = node.direct;
   policy.linger_ns = node.linger_ns;
   policy.replicated = row.replicas.size() + row.leaving.size() > 1;
+  policy.dispensable = row.replicas.size() > 2;
   policy.retention = cluster::log_retention_of(topic.policy, node.retention, follows_source);
   policy.compaction = wire::compaction_settings_of(settings);
   policy.remote =

@@ -216,6 +216,7 @@ void replica::set_policy(const storage::log_policy& policy) {
   policy_.linger_ns = policy.linger_ns;
   policy_.retention = policy.retention;
   policy_.replicated = policy.replicated;
+  policy_.dispensable = policy.dispensable;
   policy_.remote = policy.remote;
   if (policy_.compaction != policy.compaction)
     set_compaction(policy.compaction);

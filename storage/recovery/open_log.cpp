@@ -229,12 +229,17 @@ result<> remove_spare(opening_log& log) {
   return lacks_room(moved) ? result<>{} : moved;
 }
 
+// A leader whose table lacks batches would store records twice, so a dispensable replica is
+// rebuilt.
 result<> recover_producer_table(opening_log& log) {
-  auto producers =
-      recover_producers(log.disk, log.policy.directory, log.policy.log, log.made.segments,
-                        log.made.start.next_number, runtime::level_of(log.environment.formats));
+  auto producers = recover_producers(
+      log.disk, log.policy.directory, log.policy.log, log.made.segments, log.made.start.next_number,
+      runtime::level_of(log.environment.formats),
+      log.policy.dispensable ? incomplete_table::not_saved : incomplete_table::saved);
   if (!producers)
     return tl::unexpected(producers.error());
+  if (log.policy.dispensable && !producers->unreadable.empty())
+    log.damage_from(producers->unreadable.front().number);
   log.made.start.producers = std::move(producers->table);
   log.made.producers_owed = std::move(producers->owed);
   log.made.producers_saved = producers->saved;
@@ -328,7 +333,7 @@ result<opened_log> open_log_directory(const log_environment& environment,
   else if (done && log.files.directory_exists)
     find_deleted_records(log);
   if (done)
-    done = recover_outcomes(log, takes_writes);
+    done = recover_outcomes(log, takes_writes && !log.made.damaged);
   if (!done)
     return tl::unexpected(done.error());
   return std::move(log.made);

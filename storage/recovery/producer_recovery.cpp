@@ -58,8 +58,8 @@ class recovering {
  public:
   /// `formats`: none: no file is changed.
   recovering(disk& door, const std::string& directory, log_id log,
-             std::optional<std::uint32_t> formats)
-      : door_(door), directory_(directory), log_(log), formats_(formats) {}
+             std::optional<std::uint32_t> formats, incomplete_table rule = incomplete_table::saved)
+      : door_(door), directory_(directory), log_(log), formats_(formats), rule_(rule) {}
 
   result<recovered_producers> run(std::span<const std::shared_ptr<segment>> segments,
                                   batch_number end);
@@ -76,6 +76,7 @@ class recovering {
   const std::string& directory_;
   log_id log_;
   std::optional<std::uint32_t> formats_;
+  incomplete_table rule_;
   batch_number known_; // the table holds for the log below
   producer_table table_;
   bool saved_ = true; // in the file that it began with, or that replaced it
@@ -205,7 +206,7 @@ result<> recovering::take(file& data, const segment_facts& facts, const index_vi
     if (!header) {
       runtime::log(log_level::warning, "producer_of_batch_not_readable",
                    {{"log", log_.value}, {"batch", first + at}});
-      if (entry.transactional && unreadable_.size() < damaged_batches_max)
+      if (unreadable_.size() < damaged_batches_max)
         unreadable_.push_back({batch_number{first + at}, entry.offset, entry.end_offset()});
       continue;
     }
@@ -216,7 +217,7 @@ result<> recovering::take(file& data, const segment_facts& facts, const index_vi
 }
 
 result<> recovering::write_anew(batch_number end) {
-  if (!formats_)
+  if (!formats_ || (rule_ == incomplete_table::not_saved && !unreadable_.empty()))
     return {};
   auto bytes = encode_producers(log_, end, table_, *formats_);
   const auto written = write_producers(door_, directory_, bytes);
@@ -233,8 +234,9 @@ result<> recovering::write_anew(batch_number end) {
 
 result<recovered_producers> recover_producers(disk& door, const std::string& directory, log_id log,
                                               std::span<const std::shared_ptr<segment>> segments,
-                                              batch_number end, std::uint32_t formats) {
-  return recovering{door, directory, log, formats}.run(segments, end);
+                                              batch_number end, std::uint32_t formats,
+                                              incomplete_table rule) {
+  return recovering{door, directory, log, formats, rule}.run(segments, end);
 }
 
 result<producer_table> read_producers(disk& door, const std::string& directory, log_id log,

@@ -25,10 +25,13 @@ struct recovered_producers {
   producer_table table;
   std::vector<std::byte> owed; ///< for write_producers(), once the disk has space for it
   bool saved = true; ///< a file has all of the table: the next start reads no headers for it
-  /// Recovery lists transactional batches with corrupted headers: a transaction may wrongly count
-  /// as open.
+  /// The table lacks these batches, whose headers are corrupted. It may take a repeated batch for
+  /// new, refuse the next one, or count a transaction as open.
   std::vector<damaged_batch> unreadable{};
 };
+
+/// Says whether a table that lacks batches may be written. The next start would then not find them.
+enum class incomplete_table : std::uint8_t { saved, not_saved };
 
 /// Of the log that has these segments and ends at `end`. The segments are intact and durable; the
 /// last one has its index in memory if it is active. After closed segments had to be read, the file
@@ -39,7 +42,8 @@ struct recovered_producers {
 result<recovered_producers> recover_producers(disk& door, const std::string& directory, log_id log,
                                               std::span<const std::shared_ptr<segment>> segments,
                                               batch_number end,
-                                              std::uint32_t formats = runtime::newest_formats);
+                                              std::uint32_t formats = runtime::newest_formats,
+                                              incomplete_table rule = incomplete_table::saved);
 
 /// The table of a log whose files stay as they are. Errors: io_failed.
 result<producer_table> read_producers(disk& door, const std::string& directory, log_id log,

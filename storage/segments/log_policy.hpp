@@ -107,6 +107,8 @@ struct log_policy {
   /// Other nodes have replicas: when the device has lost batches of the log, it is `damaged`, and
   /// rebuilt from them.
   bool replicated = false;
+  /// The other replicas are a majority, so the partition continues while this one is `damaged`.
+  bool dispensable = false;
   /// No other node can get a replica while this process runs. Only then a log goes on with a gap in
   /// it where another program deleted a segment: what is sent to others has none.
   bool unshared = false;

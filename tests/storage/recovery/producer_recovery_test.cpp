@@ -18,8 +18,8 @@ namespace {
 const std::string file_name = directory + "/producers";
 
 struct producers_world {
-  explicit producers_world(std::size_t batch_bytes = 3000)
-      : door(11), bench(door, {}, [this] { return door.step(); }), bytes(batch_bytes) {
+  explicit producers_world(std::size_t batch_bytes = 3000, const setup& how = {})
+      : door(11), bench(door, how, [this] { return door.step(); }), bytes(batch_bytes) {
     REQUIRE(bench.open());
   }
 
@@ -482,6 +482,46 @@ TEST_CASE("an unreadable block costs the producers of the batches in it, not the
     const bool lost = producer == 5 || producer == 6;
     CHECK(here.judged(producer, 2) == (lost ? producer_verdict::unknown : producer_verdict::fresh));
   }
+}
+
+TEST_CASE("a replica that cannot read a producer's header is damaged if the others are a majority",
+          "[producers]") {
+  setup how;
+  how.policy.replicated = true;
+  how.policy.dispensable = GENERATE(false, true);
+  const bool closed = GENERATE(false, true);
+  CAPTURE(how.policy.dispensable, closed);
+  producers_world here{3000, how};
+  for (std::uint64_t sequence = 1; sequence <= 3; ++sequence)
+    here.send(5, sequence);
+  here.settle_index();
+  if (closed) {
+    here.end_segment();
+    REQUIRE(here.door.remove(file_name));
+    REQUIRE(here.door.sync_directory(directory));
+  }
+  const auto facts = here.bench.log().segment_at(0);
+  const auto name =
+      closed ? layout::closed_name(facts.id, facts.last_ns) : layout::active_name(facts.id);
+  here.bench.stop();
+  here.door.kill();
+  {
+    const auto data = here.door.open(layout::join(directory, name), {});
+    REQUIRE(data);
+    const auto second_sequence_at = here.bytes + batch_header_bytes + 96;
+    REQUIRE((*data)->write_now(second_sequence_at, std::array{std::byte{0xa5}}));
+    REQUIRE((*data)->sync());
+  }
+  REQUIRE(here.bench.open());
+  CHECK(here.bench.log().damage().find(batch_number{2}) != nullptr);
+  if (!how.policy.dispensable) {
+    CHECK(here.bench.log().state() == log_state::open);
+    return;
+  }
+  CHECK(here.bench.log().state() == log_state::damaged);
+  here.bench.close();
+  REQUIRE(here.bench.open());
+  CHECK(here.bench.log().state() == log_state::damaged);
 }
 
 TEST_CASE("a replica that waits long at a stop leaves its producers to the next start",
