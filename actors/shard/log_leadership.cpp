@@ -175,7 +175,8 @@ void log_replica::report_corruption() {
 // A follower cannot pass a batch that the leader cannot read, and the leader's replica is not
 // rebuilt before that follower is complete. A controller or coordinator cannot pass it either, so
 // an internal log moves even if no follower waits. Such a replica still votes and campaigns,
-// because it may be the only one with the newest batches. True: a handover has begun.
+// because it may be the only one with the newest batches. If a majority waits for a batch that no
+// follower has, it was not committed, and the next leader drops it. True: the leadership moves.
 bool log_replica::hand_over_if_damaged(std::uint64_t now_ns) {
   constexpr std::uint64_t attempt_interval_ns = 3 * s_in_ns;
   if (!has_damaged_batch() || leads_->handover || now_ns < leads_->since_ns + attempt_interval_ns)
@@ -189,6 +190,15 @@ bool log_replica::hand_over_if_damaged(std::uint64_t now_ns) {
   auto able = candidates();
   std::erase_if(able, [&](const candidate& each) { return lacks_damaged(each.durable_end); });
   const auto to = most_complete(able);
+  const auto stuck_voters = std::ranges::count_if(core().followers(), [&](const auto& each) {
+    return core().members().votes(each.node) && shard_.peers.contains(each.node) &&
+           each.how != cluster::feed::probing && lacks_damaged(each.durable_end);
+  });
+  if (!to && std::cmp_greater_equal(stuck_voters, core().members().majority())) {
+    const bool resigned = replica_->resign(shard_.now()).has_value();
+    shard_.changed(log_);
+    return resigned;
+  }
   if (!to || !(is_awaited || (is_internal_log(log_.id) && !may_be_unreadable_on(*to))))
     return false;
   leads_->since_ns = now_ns;

@@ -71,6 +71,7 @@ lance_fault_test("cluster, copies that come back" SCRIPT cluster_copies_test.py
 lance_fault_test("cluster, copies that are lost or damaged" SCRIPT cluster_copies_test.py
   ARGS Lost Alone Damaged)
 lance_fault_test("cluster, damaged files" SCRIPT cluster_files_test.py)
+lance_fault_test("cluster, a leader returns corrupted" SCRIPT cluster_corruption_test.py)
 lance_fault_test("cluster, cut networks" SCRIPT cluster_net_test.py)
 lance_fault_test("cluster, troubled connections" SCRIPT cluster_stream_test.py)
 lance_fault_test("cluster, jumping clocks" SCRIPT cluster_clock_test.py)
