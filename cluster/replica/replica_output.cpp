@@ -255,8 +255,10 @@ void replica::send_rebase(const message& what) {
                                                         0,
                                                         log_->compacted() != nullptr,
                                                         log_->remote() != nullptr});
+  // Without the file `producers.start`, the present table still knows each silent producer.
+  const auto& producers = first_producers_.empty() ? log_->producers() : first_producers_;
   const auto known = storage::encode_producers(
-      policy_.log, body.start, first_producers_.before(body.start),
+      policy_.log, body.start, producers.before(body.start),
       runtime::level_of(shared_.environment->formats), known_producers_bytes_max - list->size());
   const std::array<byte_view, 3> pieces{start, *list, known};
   owner_.send(*this, what, pieces);

@@ -775,9 +775,12 @@ TEST_CASE("who begins anew learns of producers as they were at the start") {
     here.append(40'000);
   here.one->trim(here.now(), batch_number{9});
   here.settle();
-  const auto restarted = GENERATE(false, true);
+  const auto [restarted, file_deleted] =
+      GENERATE(std::pair{false, false}, std::pair{true, false}, std::pair{true, true});
   if (restarted) {
     here.lose_power();
+    if (file_deleted)
+      REQUIRE(here.door.remove(log_place + "/producers.start"));
     here.start();
     here.lead();
   }
