@@ -124,7 +124,8 @@ class cluster_look {
     same_remedy rebuilt;
     for (const auto& log : cluster_.logs)
       if (!log.damaged.empty())
-        rebuilt.add(log, "replica on " + nodes_named(log.damaged), way_to_an_intact_replica(log));
+        rebuilt.add(log, "replica on " + nodes_named(log.damaged),
+                    way_to_an_intact_replica(log) + way_out_of_a_pair(log));
     rebuilt.tell(to, "corrupted", "corrupted and not rebuilt yet");
     same_remedy internal;
     for (const auto& log : facts_.internal)
@@ -343,6 +344,19 @@ class cluster_look {
     return view_.for_replicas() >= log.damaged.size() + 2
                ? more
                : "add a node (lnc cluster add), then: " + more;
+  }
+
+  // One of two replicas commits nothing alone, not even a third replica.
+  [[nodiscard]] std::string way_out_of_a_pair(const wire::cluster_log& log) const {
+    auto others = log.previous.empty() ? log.replicas : log.previous;
+    if (others.size() != 2 || log.damaged.size() != 1 ||
+        std::erase(others, log.damaged.front()) == 0 || !view_.offline_of(others).empty())
+      return {};
+    return ". If the partition takes no writes, stop " + name_of(log.damaged.front()) +
+           ", and run: " +
+           runtime::lnc_command("cluster move", log.topic + '/' + std::to_string(log.partition),
+                                std::to_string(others.front().value) + " --lost " +
+                                    std::to_string(log.damaged.front().value));
   }
 
   const health_facts& facts_;

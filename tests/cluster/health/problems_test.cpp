@@ -150,6 +150,9 @@ TEST_CASE("a corrupted replica names what it takes to rebuild it") {
   CHECK(says(remedy(3, 3), "automatically"));
   CHECK(says(remedy(3, 3, true), "start node 2"));
   CHECK(remedy(3, 2).starts_with("lnc topic set t0 --replicas 3"));
+  CHECK(remedy(3, 2).ends_with("stop node 1, and run: lnc cluster move t0/0 2 --lost 1"));
+  CHECK_FALSE(says(remedy(3, 3), "--lost"));
+  CHECK_FALSE(says(remedy(3, 2, true), "--lost"));
   CHECK(says(remedy(2, 2), "lnc cluster add"));
   CHECK(says(remedy(2, 1), "lnc segment repair"));
 }
