@@ -522,8 +522,12 @@ void log_upkeep::note_extent(const shard_log& log) {
   const auto end = log.replica.core().alone() ? durable_part_of(files) : log.replica.visible();
   const storage::log_place start{files.start_number(), files.start_offset(), files.start_record()};
   const storage::log_place settled{end.next, end.end, end.records};
-  shard_.options.extents->set(log.id, {start, end.next < start.number ? start : settled},
-                              files.durable_next());
+  // A replica must notice the loss of its front part: see find_missing_front().
+  const storage::log_place first{files.first_number(), files.first_offset(), files.first_record()};
+  shard_.options.extents->set(
+      log.id,
+      {log.config.policy.replicated ? first : start, end.next < start.number ? start : settled},
+      files.durable_next());
 }
 
 void log_upkeep::note_extents() {

@@ -69,14 +69,17 @@ result<> outcome_finder::load(const std::shared_ptr<segment>& which, bool may_re
 void outcome_finder::rebuild(const std::shared_ptr<segment>& which) {
   job_.start(
       shared_.environment.helper,
-      [this, stored = file_of(*which)]() mutable { rebuilt_ = stored.rebuild(); },
+      [this, stored = file_of(*which)]() mutable {
+        rebuilt_ = stored.rebuild();
+        has_met_corruption_ = !stored.unreadable().empty();
+      },
       [this, which] {
         auto rebuilt = std::exchange(rebuilt_, {});
         if (rebuilt && which->outcomes == nullptr)
           which->outcomes = std::move(*rebuilt);
         if (!rebuilt && !no_descriptor(rebuilt.error()))
           failure_ = {which->facts().id, rebuilt.error()};
-        if (!rebuilt && rebuilt.error().code == errc::corrupt)
+        if (has_met_corruption_ || (!rebuilt && rebuilt.error().code == errc::corrupt))
           damage_.doubt(which->facts().id.first);
         shared_.host.note_change();
         shared_.host.go_on();

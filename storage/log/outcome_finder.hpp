@@ -42,8 +42,9 @@ class outcome_finder {
   const segment_list& segments_;
   damage_list& damage_;
   cold_job job_;
-  outcomes_file::loaded rebuilt_;  // Only the job uses this.
-  std::optional<failure> failure_; // The segment's next reader gets the error of its rebuild.
+  outcomes_file::loaded rebuilt_;   // Only the job uses this.
+  bool has_met_corruption_ = false; // The job has found a corrupted header.
+  std::optional<failure> failure_;  // The segment's next reader gets the error of its rebuild.
 };
 
 } // namespace lance::storage

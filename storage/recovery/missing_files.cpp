@@ -167,4 +167,14 @@ result<> find_missing_files(opening_log& log) {
   return log.made.damaged || log.fenced() ? result<>{} : find_missing_end(log);
 }
 
+void find_missing_front(opening_log& log) {
+  const auto& policy = log.policy;
+  if (!policy.replicated || !(policy.compaction || policy.remote) || log.made.compacted ||
+      log.made.remote || log.made.damaged || log.disk.exists(log.path(layout::log_start_name)))
+    return;
+  if (const auto noted = noted_extent(log);
+      noted && noted->what.start.number < log.start_of_segments().number)
+    log.damage_from(noted->what.start.number);
+}
+
 } // namespace lance::storage

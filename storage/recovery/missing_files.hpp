@@ -22,4 +22,8 @@ result<> join_behind_gap(opening_log& log, const recovered_segment& found);
 /// not used again. A replica that lacks its last batches is damaged. Errors: io_failed.
 result<> find_missing_files(opening_log& log);
 
+/// A replica is damaged if its compacted or remote part is gone together with `log.start`, which
+/// would have said that there is one. Call this after the recovery of these parts.
+void find_missing_front(opening_log& log);
+
 } // namespace lance::storage

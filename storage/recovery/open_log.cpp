@@ -238,8 +238,9 @@ result<> recover_producer_table(opening_log& log) {
       log.policy.dispensable ? incomplete_table::not_saved : incomplete_table::saved);
   if (!producers)
     return tl::unexpected(producers.error());
-  if (log.policy.dispensable && !producers->unreadable.empty())
-    log.damage_from(producers->unreadable.front().number);
+  if (log.policy.dispensable && !producers->is_complete)
+    log.damage_from(producers->unreadable.empty() ? log.start_of_segments().number
+                                                  : producers->unreadable.front().number);
   log.made.start.producers = std::move(producers->table);
   log.made.producers_owed = std::move(producers->owed);
   log.made.producers_saved = producers->saved;
@@ -263,8 +264,9 @@ result<> recover_outcomes(opening_log& log, bool takes_writes) {
     if (each->growing() == nullptr)
       continue;
     const auto& facts = each->facts();
-    auto found =
-        outcomes_file{log.disk, log.policy.directory, log.policy.log, facts}.recover(each->index());
+    outcomes_file stored{log.disk, log.policy.directory, log.policy.log, facts};
+    auto found = stored.recover(each->index());
+    log.made.unreadable.append_range(stored.unreadable());
     if (found) {
       each->outcomes = std::move(*found);
       continue;
@@ -327,6 +329,8 @@ result<opened_log> open_log_directory(const log_environment& environment,
     done = recover_compacted_part(log);
   if (done && log.files.directory_exists)
     done = recover_remote_part(log);
+  if (done)
+    find_missing_front(log);
   const bool takes_writes = !log.made.damaged && !log.fenced(); // else the files stay as they are
   if (done && log.files.directory_exists && takes_writes)
     done = prepare_for_writes(log);

@@ -71,6 +71,10 @@ class recovering {
   result<> take_closed(const segment_facts& facts);
   result<> take(file& data, const segment_facts& facts, const index_view& index);
   result<> write_anew(batch_number end);
+  void note_unreadable(batch_number number, const index_entry& entry);
+  [[nodiscard]] bool may_change_files() const noexcept {
+    return formats_ && (is_complete_ || rule_ == incomplete_table::saved);
+  }
 
   disk& door_;
   const std::string& directory_;
@@ -82,6 +86,7 @@ class recovering {
   bool saved_ = true; // in the file that it began with, or that replaced it
   std::vector<std::byte> owed_;
   std::vector<damaged_batch> unreadable_;
+  bool is_complete_ = true;
 };
 
 result<recovered_producers> recovering::run(std::span<const std::shared_ptr<segment>> segments,
@@ -118,25 +123,36 @@ result<recovered_producers> recovering::run(std::span<const std::shared_ptr<segm
   if (read_closed)
     if (const auto written = write_anew(end); !written)
       return tl::unexpected(written.error());
-  return recovered_producers{std::move(table_), std::move(owed_), saved_, std::move(unreadable_)};
+  return recovered_producers{std::move(table_), std::move(owed_), saved_, std::move(unreadable_),
+                             is_complete_};
 }
 
 // A fenced log does not write `producers`, so retention may have passed that snapshot.
 result<> recovering::begin(batch_number start, batch_number end) {
+  std::vector<std::string> useless;
+  bool has_corrupted = false;
   for (const auto name : {layout::producers_name, layout::first_producers_name}) {
-    auto snapshot = read_snapshot(door_, path_in(directory_, name), log_, end);
+    const auto path = path_in(directory_, name);
+    auto snapshot = read_snapshot(door_, path, log_, no_end);
     if (!snapshot)
       return tl::unexpected(snapshot.error());
-    if (*snapshot && (*snapshot)->end >= known_) {
+    if (!*snapshot || (*snapshot)->end > end) {
+      if (door_.exists(path)) {
+        useless.push_back(path);
+        has_corrupted = has_corrupted || !*snapshot;
+      }
+    } else if ((*snapshot)->end >= known_) {
       known_ = (*snapshot)->end;
       table_ = std::move((*snapshot)->table);
       if (known_ >= start)
-        return {};
+        break;
     }
-    if (!*snapshot && formats_ && door_.exists(path_in(directory_, name)))
-      if (const auto gone = door_.remove(path_in(directory_, name)); !gone)
-        return gone;
   }
+  is_complete_ = !has_corrupted || start <= std::max(known_, first_batch_number);
+  if (may_change_files())
+    for (const auto& path : useless)
+      if (const auto gone = door_.remove(path); !gone)
+        return gone;
   return {};
 }
 
@@ -191,33 +207,41 @@ result<> recovering::take_closed(const segment_facts& facts) {
   return taken && mapped->failed() ? fail(errc::io_failed, EIO) : taken;
 }
 
+void recovering::note_unreadable(batch_number number, const index_entry& entry) {
+  runtime::log(log_level::warning, "producer_of_batch_not_readable",
+               {{"log", log_.value}, {"batch", number.value}});
+  is_complete_ = false;
+  if (unreadable_.size() < damaged_batches_max)
+    unreadable_.push_back({number, entry.offset, entry.end_offset()});
+}
+
+// Index entries have no checksum. So their flags spare the headers only of a log without producers.
 result<> recovering::take(file& data, const segment_facts& facts, const index_view& index) {
   header_reader headers{data, facts.file_bytes};
   const auto first = facts.id.first.value;
   for (auto at = std::max(known_.value, first) - first; at < index.size(); ++at) {
     const auto entry = index.entry(at);
-    if (!entry.stamped)
+    if (!entry.stamped && !entry.control && !entry.transactional && table_.size() == 0)
       continue;
-    saved_ = false;
     const auto header = headers.read(entry, at == 0 ? chain_seed(log_, facts.id.first)
                                                     : index.entry(at - 1).header_crc);
     if (!header && header.error().code != errc::corrupt)
       return tl::unexpected(header.error());
-    if (!header) {
-      runtime::log(log_level::warning, "producer_of_batch_not_readable",
-                   {{"log", log_.value}, {"batch", first + at}});
-      if (unreadable_.size() < damaged_batches_max)
-        unreadable_.push_back({batch_number{first + at}, entry.offset, entry.end_offset()});
-      continue;
-    }
-    table_.appended(*header);
+    if (!header || header->is_stamped() != entry.stamped ||
+        header->has(batch_flag::transactional) != entry.transactional ||
+        header->has(batch_flag::marker) != entry.marker)
+      note_unreadable(batch_number{first + at}, entry);
+    const bool is_stamped = header ? header->is_stamped() : entry.stamped;
+    saved_ = saved_ && !is_stamped;
+    if (header && is_stamped)
+      table_.appended(*header);
   }
   known_ = facts.end_number();
   return {};
 }
 
 result<> recovering::write_anew(batch_number end) {
-  if (!formats_ || (rule_ == incomplete_table::not_saved && !unreadable_.empty()))
+  if (!may_change_files())
     return {};
   auto bytes = encode_producers(log_, end, table_, *formats_);
   const auto written = write_producers(door_, directory_, bytes);

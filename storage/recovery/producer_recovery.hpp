@@ -25,12 +25,14 @@ struct recovered_producers {
   producer_table table;
   std::vector<std::byte> owed; ///< for write_producers(), once the disk has space for it
   bool saved = true; ///< a file has all of the table: the next start reads no headers for it
-  /// The table lacks these batches, whose headers are corrupted. It may take a repeated batch for
-  /// new, refuse the next one, or count a transaction as open.
+  /// The headers of these batches are corrupted, or contradict their index entries.
   std::vector<damaged_batch> unreadable{};
+  /// False after such a batch, or if only a corrupted file knew the deleted batches. The table may
+  /// then take a repeated batch for new, refuse the next one, or count a transaction as open.
+  bool is_complete = true;
 };
 
-/// Says whether a table that lacks batches may be written. The next start would then not find them.
+/// Says whether an incomplete table replaces the files. The next start then takes it for complete.
 enum class incomplete_table : std::uint8_t { saved, not_saved };
 
 /// Of the log that has these segments and ends at `end`. The segments are intact and durable; the

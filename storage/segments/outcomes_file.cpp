@@ -78,7 +78,7 @@ outcomes_file::loaded outcomes_file::rebuild() {
     return fail(errc::io_failed, EIO);
   if (!done)
     return tl::unexpected(done.error());
-  if (headers_intact_) // Otherwise the operator may still restore the segment.
+  if (unreadable_.empty()) // Otherwise the operator may still restore the segment.
     write(found->encode(outcomes_extent_of(log_, facts_)));
   runtime::log(runtime::log_level::info, "outcomes_rebuilt",
                {{"log", log_.value}, {"file", path()}});
@@ -103,9 +103,10 @@ result<> outcomes_file::read_headers(const index_view& index, std::size_t from,
                                                     : index.entry(at - 1).header_crc);
     if (!header && header.error().code != errc::corrupt)
       return tl::unexpected(header.error());
-    headers_intact_ = headers_intact_ && header;
-    into.appended(header ? *header
-                         : header_of(entry, log_, batch_number{facts_.id.first.value + at}));
+    const batch_number number{facts_.id.first.value + at};
+    if (!header && unreadable_.size() < damaged_batches_max)
+      unreadable_.push_back({number, entry.offset, entry.end_offset()});
+    into.appended(header ? *header : header_of(entry, log_, number));
   }
   return index.failed() ? fail(errc::io_failed, EIO) : result<>{};
 }

@@ -12,6 +12,7 @@
 #include "storage/format/index.hpp"
 #include "storage/format/segment_facts.hpp"
 #include "storage/format/segment_outcomes.hpp"
+#include "storage/segments/damage.hpp"
 
 namespace lance::storage {
 
@@ -38,6 +39,10 @@ class outcomes_file {
   /// Reads the headers of a closed segment, and writes the file again. The errors are io_failed,
   /// and corrupt if the index does not fit the segment.
   [[nodiscard]] loaded rebuild();
+  /// Returns the batches whose headers recover() or rebuild() has found corrupted.
+  [[nodiscard]] const std::vector<damaged_batch>& unreadable() const noexcept {
+    return unreadable_;
+  }
 
  private:
   [[nodiscard]] std::string path() const;
@@ -48,7 +53,7 @@ class outcomes_file {
   std::string directory_;
   log_id log_;
   segment_facts facts_;
-  bool headers_intact_ = true;
+  std::vector<damaged_batch> unreadable_;
 };
 
 /// Deletes the file if there is one. The error is io_failed.

@@ -1,5 +1,5 @@
-"""A leader crashes, and returns with one corrupted batch among its newest ones. The other replicas
-are intact, so the partition must go on, and store each record once.
+"""A leader returns with a corrupted batch among its newest ones, or without some of its files. The
+other replicas are intact, so the partition must go on, and have each record once.
 
     cluster_corruption_test.py <bindir> [TestClass[.test_name] ...]
 """
@@ -7,6 +7,8 @@ are intact, so the partition must go on, and store each record once.
 import concurrent.futures
 import contextlib
 import pathlib
+import re
+import shutil
 import struct
 import time
 
@@ -132,6 +134,43 @@ class CorruptedLeader(clusters.Test):
         self.others[1].launch()
         self.assertEqual(self.store("fourth", 2), 3)
         self.assert_records("fourth")
+
+    def test_health_names_the_way_out_when_one_of_two_replicas_is_unusable(self):
+        self.begin(replicas=2)
+        self.crash_victim(b"third")
+        self.launch_victim()
+        command = wait_for(lambda: re.search(r"lnc (cluster move \S+ \d --lost \d)",
+                                             self.lnc("cluster", "health", code=None).text),
+                           seconds=SECONDS, every=0.5, what="health prints the command")[1]
+        self.assertEqual(self.victim.stop(), 0)
+        wait_for(lambda: self.lnc(*command.split(), code=None).code, equals=0, seconds=SECONDS, every=0.5,
+                 what="the command is accepted")
+        self.assertEqual([self.store("second", 1), self.store("fourth", 2)], [1, 3])
+        self.cluster.start([self.victim.number])
+        self.wait_row(TOPIC, lambda row: len(row["voters"]) == 2, SECONDS)
+        self.assertEqual(self.lnc("consume", "--topic", TOPIC).lines(), ["first", "second", "third", "fourth"])
+
+
+class MissingPart(clusters.Test):
+    def test_a_replica_without_its_compacted_files_and_its_start_is_rebuilt(self):
+        self.cluster = clusters.Cluster(3, more=clusters.SMALL_NODES + "[retention]\ngrace_s = 0\n")
+        self.addCleanup(self.cluster.kill)
+        self.cluster.start()
+        self.lnc("topic", "create", TOPIC, "--compact", "--setting", "max.compaction.lag.ms=1000")
+        for value in ("old", "new"):
+            self.lnc("produce", "--topic", TOPIC, "--idempotent", "--key", "k", "--data", value)
+        victim = self.cluster[self.wait_row(TOPIC, lambda row: row.get("leader"))["replicas"][0]]
+        directory = pathlib.Path(victim.data_dir, "segments", TOPIC, "0")
+        wait_for(lambda: (directory / "log.start").exists() and any(directory.glob("compacted/*.cmp")),
+                 seconds=SECONDS, what="the partition is compacted", show=victim.log_tail)
+        self.assertEqual(victim.stop(), 0)
+        shutil.rmtree(directory / "compacted")
+        (directory / "log.start").unlink()
+        victim.launch()
+        wait_for(lambda: "event=damaged_replica_quarantined" in victim.log(), seconds=SECONDS,
+                 what="the replica is replaced", show=victim.log_tail)
+        self.cluster.wait_whole()
+        self.assertEqual(victim.lnc("consume", "--topic", TOPIC).lines()[-1:], ["new"])
 
 
 if __name__ == "__main__":

@@ -253,6 +253,26 @@ TEST_CASE("outcomes: a corrupted marker never turns a commit into an abort") {
   CHECK(here.outcome(2) == "committed");
 }
 
+TEST_CASE("outcomes: a corrupted marker is reported although the producers' file covers it") {
+  transactional_log here{1, true}; // A replica's last segment stays active when it stops.
+  here.send(5);
+  const auto marker = here.end(5, true);
+  here.send(6);
+  const bool closed = GENERATE(false, true);
+  if (closed)
+    here.bench.end_segment();
+  here.bench.close();
+  here.spoil(here.listed().segments.front(), marker.position + 90);
+  here.remove_outcomes();
+  REQUIRE(here.bench.open());
+  CHECK(here.outcome(1) == "corrupt");
+  auto& damage = here.bench.log().damage();
+  if (closed)
+    CHECK(damage.take_doubted() == batch_number{1});
+  else
+    CHECK(damage.find(marker.header.number) != nullptr);
+}
+
 TEST_CASE("outcomes: a new start in the middle of a transaction holds readers until its marker") {
   transactional_log here{1, true};
   here.send(5);

@@ -524,6 +524,44 @@ TEST_CASE("a replica that cannot read a producer's header is damaged if the othe
   CHECK(here.bench.log().state() == log_state::damaged);
 }
 
+TEST_CASE("an index entry that denies its batch's producer makes no duplicate", "[producers]") {
+  producers_world here;
+  here.send(5, 1);
+  here.send(5, 2);
+  here.send_unstamped(1);
+  here.settle_index();
+  const auto index = layout::join(directory, layout::index_name(here.bench.log().segment_at(0).id));
+  here.bench.stop();
+  here.door.kill();
+  const auto flags_of_second = index_header_bytes + index_entry_bytes + 31;
+  here.door.inode(index).flip(flags_of_second, 6);
+  REQUIRE(here.bench.open());
+  CHECK(here.judged(5, 2) == producer_verdict::duplicate);
+  CHECK(here.bench.log().damage().find(batch_number{2}) != nullptr);
+}
+
+TEST_CASE("a replica is damaged if only a corrupted file knew the producers of deleted batches",
+          "[producers]") {
+  setup how;
+  how.policy.replicated = how.policy.dispensable = true;
+  producers_world here{3000, how};
+  here.send(5, 1);
+  here.end_segment();
+  here.send_unstamped(1);
+  REQUIRE(here.bench.log().drop_segments_before(batch_number{2}));
+  here.bench.close();
+  const auto first = directory + "/producers.start";
+  REQUIRE(write_file_atomically(here.door, first, as_bytes("corrupted")));
+  const bool other_is_intact = GENERATE(true, false);
+  if (!other_is_intact)
+    REQUIRE(here.door.remove(file_name));
+  for (int starts = 0; starts < 2; ++starts) {
+    REQUIRE(here.bench.open());
+    CHECK(here.bench.log().state() == (other_is_intact ? log_state::open : log_state::damaged));
+    here.bench.close();
+  }
+}
+
 TEST_CASE("a replica that waits long at a stop leaves its producers to the next start",
           "[producers]") {
   const bool late = GENERATE(false, true);
