@@ -45,13 +45,16 @@ def delete(path, *_):
     path.unlink()
 
 
-def damage_files(run, node, is_last_copy):
+def damage_files(run, node, is_last_copy, damaged):
     """Half of the choices hit the files that hold the workload's records.
 
     After a crash, only its index shows that a segment has lost its last seconds, and nothing shows
     that the write-ahead log has lost its end (docs/guarantees.md). So while the node has the last
-    reachable copy of records, it keeps that log, and only one of its files is damaged."""
-    spared = {"quarantine", "wal"} if is_last_copy else {"quarantine"}
+    reachable copy of records, it keeps that log, and only one of its files is damaged. Corruption of
+    a segment can stay unnoticed, so the index of a segment in the set `damaged` is spared, too."""
+    spared = {"quarantine"}
+    if is_last_copy:
+        spared |= {"wal", *(each.with_suffix(".idx").name for each in damaged if each.suffix == ".lnc")}
     files = sorted(each for each in pathlib.Path(node.data_dir).rglob("*")
                    if each.is_file() and not spared & set(each.parts) and used_bytes(each))
     of_records = [each for each in files if {cluster_campaign.TOPIC, "wal"} & set(each.parts)]
@@ -63,6 +66,7 @@ def damage_files(run, node, is_last_copy):
         print(f"node {node.number}: {damage.__name__} at {at} of {used} in "
               f"{path.relative_to(node.data_dir)}", flush=True)
         damage(path, at, run.rng)
+        damaged.add(path)
         run.count(damage.__name__)
 
 
@@ -71,6 +75,7 @@ class ClusterFiles(harness.Test):
         run = cluster_campaign.Run(self, "files", cycles=2, seconds=20)
         # Damage can stay unnoticed for days, so only one node is a minority.
         self.victim, *self.others = run.rng.sample(list(run.cluster), 3)
+        self.damaged = set()
         run.repeat(self.cycle)
         run.judge(before_comparison=lambda: self.rebuild(run))
 
@@ -91,7 +96,7 @@ class ClusterFiles(harness.Test):
             victim.kill()
         else:
             self.assertEqual(victim.stop(), 0)
-        damage_files(run, victim, is_last_copy=needs_vote)
+        damage_files(run, victim, needs_vote, self.damaged)
         victim.launch()
         if needs_vote:
             lagging.launch()
