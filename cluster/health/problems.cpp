@@ -352,6 +352,9 @@ class cluster_look {
     if (others.size() != 2 || log.damaged.size() != 1 ||
         std::erase(others, log.damaged.front()) == 0 || !view_.offline_of(others).empty())
       return {};
+    // A replica that is still being filled lacks acknowledged records.
+    if (!log.leaving.empty() || !(log.voters.empty() || contains(log.voters, others.front())))
+      return {};
     return ". If the partition takes no writes, stop " + name_of(log.damaged.front()) +
            ", and run: " +
            runtime::lnc_command("cluster move", log.topic + '/' + std::to_string(log.partition),

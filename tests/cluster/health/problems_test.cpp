@@ -157,6 +157,16 @@ TEST_CASE("a corrupted replica names what it takes to rebuild it") {
   CHECK(says(remedy(2, 1), "lnc segment repair"));
 }
 
+TEST_CASE("a corrupted replica is not given up for one that is still being filled") {
+  auto cluster = cluster_of(3, 1, 2, 2);
+  auto& log = cluster.logs[0];
+  log.damaged = log.voters = {node_id{1}};
+  log.learners = {node_id{2}};
+  const auto found = found_in(cluster);
+  REQUIRE(found[0].problem.starts_with("corrupted"));
+  CHECK_FALSE(says(found[0].remedy, "--lost"));
+}
+
 TEST_CASE("without a majority of the nodes, those to start are named") {
   wire::cluster_status status{.node = node_id{1}, .node_count = 3, .healthy_nodes = 1};
   status.peer_states = {{2, wire::peer_state::failed}, {3, wire::peer_state::disconnected}};
