@@ -8,6 +8,7 @@ sequence number from a producer that it does not know.
 
 import collections
 import concurrent.futures
+import functools
 import random
 import signal
 import threading
@@ -15,6 +16,7 @@ import time
 
 from tests.kafka import brokers, churn, tools
 from tests.system.lib import harness
+from tests.system.lib.waiting import wait_for
 
 TOPIC = "elections"
 PARTITIONS = 30
@@ -28,7 +30,7 @@ PATIENCE = 120
 
 def produce(servers: str, number: int, stop: threading.Event) -> list[bytes]:
     """Returns the values that were reported as delivered."""
-    from confluent_kafka import Producer
+    from confluent_kafka import KafkaException, Producer
 
     delivered: list[bytes] = []
     settings = tools.KEEP_BROKERS | {
@@ -38,7 +40,9 @@ def produce(servers: str, number: int, stop: threading.Event) -> list[bytes]:
     is_short, sent = number % 2 == 1, 0
     while not stop.is_set():
         producer = Producer(settings)
-        producer.list_topics(TOPIC, timeout=PATIENCE)
+        # This call fails if the node that it asks stops.
+        wait_for(functools.partial(producer.list_topics, TOPIC, timeout=PATIENCE), seconds=PATIENCE,
+                 retry_on=KafkaException, what="the producer has the topic's metadata")
         while not stop.is_set():
             partition = number % PARTITIONS if is_short else sent % WIDTHS[number // 2 % len(WIDTHS)]
             producer.produce(TOPIC, f"{number} {sent}", partition=partition)
