@@ -208,8 +208,9 @@ result<> recovering::take_closed(const segment_facts& facts) {
 }
 
 void recovering::note_unreadable(batch_number number, const index_entry& entry) {
-  runtime::log(log_level::warning, "producer_of_batch_not_readable",
-               {{"log", log_.value}, {"batch", number.value}});
+  if (unreadable_.empty()) // The log's owner reports each batch, at a limited rate.
+    runtime::log(log_level::warning, "producer_of_batch_not_readable",
+                 {{"log", log_.value}, {"batch", number.value}});
   is_complete_ = false;
   if (unreadable_.size() < damaged_batches_max)
     unreadable_.push_back({number, entry.offset, entry.end_offset()});
