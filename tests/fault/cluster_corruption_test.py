@@ -11,6 +11,7 @@ import re
 import shutil
 import struct
 import time
+import zlib
 
 from tests.fault.cluster_files_test import ELECTION_SECONDS, INDEX_SECONDS
 from tests.kafka import raw
@@ -25,8 +26,9 @@ SECONDS = 60
 
 
 def produce(node, value, sequence=None):
-    """Returns the error code and the offset. A record without a sequence has no producer."""
-    producer = (-1, -1, -1) if sequence is None else (PRODUCER, 0, sequence)
+    """Returns the error code and the offset. A record without a sequence is the only one of another
+    producer, so that it can be retried too."""
+    producer = (zlib.crc32(value.encode()), 0, 0) if sequence is None else (PRODUCER, 0, sequence)
     records = batch([value.encode()], time.time_ns() // 1_000_000, producer=producer)
     body = struct.pack(">hhi", -1, -1, 2000) + raw.one_partition(TOPIC, "i", len(records))
     return raw.ask(node.client_address, 0, 3, body + records).one_partition("ihq")[1:]
