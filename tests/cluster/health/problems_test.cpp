@@ -160,8 +160,15 @@ TEST_CASE("a corrupted replica names what it takes to rebuild it") {
 TEST_CASE("a corrupted replica is not given up for one that is still being filled") {
   auto cluster = cluster_of(3, 1, 2, 2);
   auto& log = cluster.logs[0];
-  log.damaged = log.voters = {node_id{1}};
-  log.learners = {node_id{2}};
+  log.damaged = {node_id{1}};
+  SECTION("a learner") {
+    log.voters = {node_id{1}};
+    log.learners = {node_id{2}};
+  }
+  SECTION("the target of a move, whose leader has not reported") {
+    log.voters.clear();
+    log.leaving = {node_id{3}};
+  }
   const auto found = found_in(cluster);
   REQUIRE(found[0].problem.starts_with("corrupted"));
   CHECK_FALSE(says(found[0].remedy, "--lost"));

@@ -245,6 +245,29 @@ TEST_CASE("a replica that lacks what it had is damaged, and gives out no number"
   CHECK(here.bench.append_next(100).error().code == errc::read_only);
 }
 
+TEST_CASE("a replica that may have had a front part notices that it begins too late", "[missing]") {
+  auto how = of_replica();
+  SECTION("compacted") {
+    how.policy.compaction.emplace();
+  }
+  SECTION("tiered") {
+    how.policy.remote.emplace();
+  }
+  stopped_node here{how};
+  const bool by_retention = GENERATE(true, false);
+  CAPTURE(by_retention);
+  if (by_retention) {
+    here.start();
+    REQUIRE(here.bench.log().drop_segments_before(batch_number{4}));
+    here.bench.close(); // `extents` keeps the former start.
+    REQUIRE(here.extents->save_last());
+  } else {
+    here.remove(0);
+  }
+  here.start();
+  CHECK(here.bench.log().state() == (by_retention ? log_state::open : log_state::damaged));
+}
+
 TEST_CASE("a replica misses a segment that began after its extent was saved", "[missing]") {
   stopped_node here{of_replica()};
   here.start();

@@ -524,7 +524,7 @@ TEST_CASE("a replica that cannot read a producer's header is damaged if the othe
   CHECK(here.bench.log().state() == log_state::damaged);
 }
 
-TEST_CASE("an index entry that denies its batch's producer makes no duplicate", "[producers]") {
+TEST_CASE("an index entry with a wrong flag is reported, and makes no duplicate", "[producers]") {
   producers_world here;
   here.send(5, 1);
   here.send(5, 2);
@@ -534,7 +534,9 @@ TEST_CASE("an index entry that denies its batch's producer makes no duplicate", 
   here.bench.stop();
   here.door.kill();
   const auto flags_of_second = index_header_bytes + index_entry_bytes + 31;
-  here.door.inode(index).flip(flags_of_second, 6);
+  const auto bit = GENERATE(6U, 4U, 3U); // These mean: with a producer, transactional, marker.
+  CAPTURE(bit);
+  here.door.inode(index).flip(flags_of_second, bit);
   REQUIRE(here.bench.open());
   CHECK(here.judged(5, 2) == producer_verdict::duplicate);
   CHECK(here.bench.log().damage().find(batch_number{2}) != nullptr);
