@@ -85,7 +85,8 @@ def kill_and_return(on: stage.Stage, load: traffic.Traffic, cpus: float, seconds
 
 
 def search_quota(given: trial.Given) -> Kill:
-    """Raises the quota until 0.4.0 serves the load, or lowers it until the kill starts a storm."""
+    """Raises the quota until 0.4.0 serves the load, and lowers it until the kill starts a storm. A
+    cluster that has had too low a quota needs more than a new one, so raising can overshoot."""
     cpus, lowered = first_quota(given.partitions), False
     for _ in range(QUOTA_STEPS):
         with given.stages.open(given.need_released(), given.partitions, limited=True) as on:
@@ -100,8 +101,6 @@ def search_quota(given: trial.Given) -> Kill:
             kill = kill_and_return(on, load, cpus, given.seconds)
         if kill.served < STORM_PART:
             return kill
-        if raised:
-            break
         cpus, lowered = cpus / QUOTA_STEP, True
     raise unittest.SkipTest(f"no quota found: with {kill.cpus:.3f} CPUs 0.4.0 survives the kill "
                             f"({kill}); name one with --cpus")
