@@ -86,7 +86,7 @@ def kill_and_return(on: stage.Stage, load: traffic.Traffic, cpus: float, seconds
 
 def search_quota(given: trial.Given) -> Kill:
     """Raises the quota until 0.4.0 serves the load, and lowers it until the kill starts a storm. A
-    cluster that has had too low a quota needs more than a new one, so raising can overshoot."""
+    cluster that has had too low a quota may need more than a new one, and so overshoot."""
     cpus, lowered = first_quota(given.partitions), False
     for _ in range(QUOTA_STEPS):
         with given.stages.open(given.need_released(), given.partitions, limited=True) as on:
