@@ -27,17 +27,25 @@ endif()
 # Clang compiles such code in a third of the time. The simulators stay with the product's compiler: the
 # two evaluate arguments in different orders, and a seed must repeat in ./dev sim.
 find_program(LANCE_TEST_CLANG clang++-22 DOC "Compiles the unit tests of an optimised build, or OFF")
+include(precompiled_headers.cmake)
 function(lance_unoptimized target)
   if(NOT CMAKE_BUILD_TYPE MATCHES "^Rel" OR LANCE_PLANTS OR LANCE_SANITIZE)
     return()
   endif()
   target_compile_options(${target} PRIVATE -O0 -g0)
-  if(LANCE_TEST_CLANG AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT CMAKE_CROSSCOMPILING
-      AND target MATCHES "^(test|fuzz)_")
-    set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
-      "${PROJECT_SOURCE_DIR}/tests/with_clang.sh" ${CMAKE_CXX_COMPILER_LAUNCHER} "${LANCE_TEST_CLANG}" --)
+  if(NOT LANCE_TEST_CLANG OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CROSSCOMPILING
+      OR NOT target MATCHES "^(test_|fuzz_|lance_catch_main$)")
+    return()
   endif()
+  set(header)
+  if(NOT target STREQUAL lance_catch_main)
+    lance_precompile(${target} header WITH_CATCH) # Fuzz targets share the headers of the unit tests.
+    target_compile_options(${header} PRIVATE -O0 -g0)
+  endif()
+  set_property(TARGET ${target} ${header} PROPERTY CXX_COMPILER_LAUNCHER
+    "${PROJECT_SOURCE_DIR}/tests/with_clang.sh" ${lance_precompile_launcher} "${LANCE_TEST_CLANG}" --)
 endfunction()
+lance_unoptimized(lance_catch_main)
 
 # The target unit_tests builds the programs of all tests with the label "unit".
 add_custom_target(unit_tests)

@@ -1,16 +1,13 @@
-# LANCE_PRECOMPILE: clang reads headers once for many units, and instantiates their templates once.
-# Half of a unit's time would otherwise go into our own headers. A change to a precompiled header
-# rebuilds all targets that use it, so the lists below have only headers that many units include.
+# Clang reads headers once for many units, and instantiates their templates once. LANCE_PRECOMPILE
+# does this for all targets, and a build of g++ for the tests that clang compiles. Half of a unit's time
+# would otherwise go into our own headers. A change to a precompiled header rebuilds all targets that
+# use it, so the lists below have only headers that many units include.
+include_guard()
 
-# Targets share a precompiled header only if they agree on these options. Such a build makes no shared
-# library.
-set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
-add_compile_options(-pthread)
 # The compiler cache takes such compilations only with these settings.
 if(LANCE_CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros
+  set(lance_precompile_launcher env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros
     "${LANCE_CCACHE}")
-  add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
 endif()
 
 # Each list stands for the headers that it includes, too.
@@ -48,44 +45,50 @@ function(lance_precompiled_header name)
   target_link_libraries(precompiled_${name} PRIVATE lance_strict tl::expected)
 endfunction()
 
-# Gives each target in a directory, and below it, the precompiled header that fits what it links.
+# Gives a target the precompiled header that fits what it links, and returns that header's target.
+# With WITH_CATCH it has Catch2, even if the target does not use it.
+function(lance_precompile target into)
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  set(subject ${target})
+  if(target MATCHES "^fuzz_") # A fuzz target is compiled like the library that it tests.
+    list(GET libraries 1 subject)
+  endif()
+  set(lists)
+  if(subject STREQUAL instrumented_caf)
+    set(lists caf)
+  elseif(subject MATCHES "[_:](shard|actors|doctor)$|_(compaction|remote)_sim$")
+    set(lists actors)
+  elseif(subject MATCHES "[_:]cluster$|_sim$")
+    set(lists cluster)
+  elseif(subject MATCHES "[_:]storage$")
+    set(lists storage)
+  elseif(subject MATCHES "[_:]cli$|^test_client$")
+    set(lists cli)
+  elseif(subject MATCHES "[_:](client|schemas)$")
+    set(lists client)
+  endif()
+  if(Catch2_VERSION VERSION_LESS 3 AND (lance_catch_main IN_LIST libraries OR WITH_CATCH IN_LIST ARGN))
+    list(APPEND lists catch)
+  endif()
+  string(JOIN _ name std ${lists})
+  if(NOT TARGET precompiled_${name})
+    lance_precompiled_header(${name} ${lists})
+  endif()
+  if(subject STREQUAL instrumented_caf) # No other target uses this header.
+    target_compile_definitions(precompiled_${name} PRIVATE $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>)
+  endif()
+  target_precompile_headers(${target} REUSE_FROM precompiled_${name})
+  set(${into} precompiled_${name} PARENT_SCOPE)
+endfunction()
+
+# Does that for each program and static library in a directory, and below it.
 function(lance_precompile_directory directory)
   get_directory_property(targets DIRECTORY "${directory}" BUILDSYSTEM_TARGETS)
   foreach(target IN LISTS targets)
     get_target_property(type ${target} TYPE)
-    get_target_property(libraries ${target} LINK_LIBRARIES)
-    if(NOT type MATCHES "^(EXECUTABLE|STATIC_LIBRARY)$")
-      continue()
+    if(type MATCHES "^(EXECUTABLE|STATIC_LIBRARY)$")
+      lance_precompile(${target} header)
     endif()
-    set(subject ${target})
-    if(target MATCHES "^fuzz_") # A fuzz target is compiled like the library that it tests.
-      list(GET libraries 1 subject)
-    endif()
-    set(lists)
-    if(subject STREQUAL instrumented_caf)
-      set(lists caf)
-    elseif(subject MATCHES "[_:](shard|actors|doctor)$|_(compaction|remote)_sim$")
-      set(lists actors)
-    elseif(subject MATCHES "[_:]cluster$|_sim$")
-      set(lists cluster)
-    elseif(subject MATCHES "[_:]storage$")
-      set(lists storage)
-    elseif(subject MATCHES "[_:]cli$|^test_client$")
-      set(lists cli)
-    elseif(subject MATCHES "[_:](client|schemas)$")
-      set(lists client)
-    endif()
-    if(lance_catch_main IN_LIST libraries AND Catch2_VERSION VERSION_LESS 3)
-      list(APPEND lists catch)
-    endif()
-    string(JOIN _ name std ${lists})
-    if(NOT TARGET precompiled_${name})
-      lance_precompiled_header(${name} ${lists})
-    endif()
-    if(subject STREQUAL instrumented_caf) # No other target uses this header.
-      target_compile_definitions(precompiled_${name} PRIVATE $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>)
-    endif()
-    target_precompile_headers(${target} REUSE_FROM precompiled_${name})
   endforeach()
   get_directory_property(rooms DIRECTORY "${directory}" SUBDIRECTORIES)
   foreach(room IN LISTS rooms)
@@ -93,4 +96,11 @@ function(lance_precompile_directory directory)
   endforeach()
 endfunction()
 
-cmake_language(DEFER CALL lance_precompile_directory "${PROJECT_SOURCE_DIR}")
+if(LANCE_PRECOMPILE)
+  # Targets share a precompiled header only if they agree on these options. Such a build makes no
+  # shared library.
+  set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
+  add_compile_options(-pthread "SHELL:-Xclang -fno-pch-timestamp")
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${lance_precompile_launcher})
+  cmake_language(DEFER CALL lance_precompile_directory "${PROJECT_SOURCE_DIR}")
+endif()
