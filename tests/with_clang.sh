@@ -5,6 +5,8 @@
 set -eu
 clang=()
 until [ "$1" = -- ]; do clang+=("$1") && shift; done
+# While clang precompiles a header, it would read the former result in the header's place.
+for word; do [[ $word != *.gch ]] || rm -f "$word"; done
 # Targets share a precompiled header only if they agree on these options.
 precompile=(-pthread -fPIE -fpch-instantiate-templates -Xclang -fno-pch-timestamp)
 # Clang's groups of warnings are wider than those of g++ with the same names.
