@@ -4,10 +4,11 @@
 # use it, so the lists below have only headers that many units include.
 include_guard()
 
-# The compiler cache takes such compilations only with these settings.
+# The compiler cache takes such compilations only with these settings. Clang remembers where it has
+# read a header, so the paths stay absolute: a clone in another place must not get the result.
 if(LANCE_CCACHE)
   set(lance_precompile_launcher env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros
-    "${LANCE_CCACHE}")
+    CCACHE_BASEDIR= "${LANCE_CCACHE}")
 endif()
 
 # Each list stands for the headers that it includes, too.
@@ -36,8 +37,6 @@ function(lance_precompiled_header name)
   foreach(list std ${ARGN})
     list(APPEND headers ${lance_headers_${list}})
   endforeach()
-  # Clang remembers where it has read a header. Absolute paths keep the compiler cache from giving
-  # the result to a clone in another place.
   list(TRANSFORM headers PREPEND "${PROJECT_SOURCE_DIR}/" REGEX "^[^<]")
   file(CONFIGURE OUTPUT "${CMAKE_BINARY_DIR}/precompiled.cpp" CONTENT "")
   add_library(precompiled_${name} OBJECT EXCLUDE_FROM_ALL "${CMAKE_BINARY_DIR}/precompiled.cpp")
