@@ -37,11 +37,8 @@ function(lance_unoptimized target)
       OR NOT target MATCHES "^(test_|fuzz_|lance_catch_main$)")
     return()
   endif()
-  set(header)
-  if(NOT target STREQUAL lance_catch_main)
-    lance_precompile(${target} header WITH_CATCH) # Fuzz targets share the headers of the unit tests.
-    target_compile_options(${header} PRIVATE -O0 -g0)
-  endif()
+  lance_precompile(${target} header WITH_CATCH) # Fuzz targets share the headers of the unit tests.
+  target_compile_options(${header} PRIVATE -O0 -g0)
   set_property(TARGET ${target} ${header} PROPERTY CXX_COMPILER_LAUNCHER
     "${PROJECT_SOURCE_DIR}/tests/with_clang.sh" ${lance_precompile_launcher} "${LANCE_TEST_CLANG}" --)
 endfunction()

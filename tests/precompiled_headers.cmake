@@ -45,7 +45,7 @@ function(lance_precompiled_header name)
 endfunction()
 
 # Gives a target the precompiled header that fits what it links, and returns that header's target.
-# With WITH_CATCH it has Catch2, even if the target does not use it.
+# WITH_CATCH selects the header of a unit test, even if the target does not use Catch2.
 function(lance_precompile target into)
   get_target_property(libraries ${target} LINK_LIBRARIES)
   set(subject ${target})
