@@ -320,6 +320,7 @@ class Takeover(Story):
 
     def step_version(self):
         released = self.versions()
+        self.manual("one pod for each client")
         self.under_load("new version")
         assert not self.versions() & released
         self.under_load("go back")
@@ -329,6 +330,7 @@ class Takeover(Story):
         self.refused(create, "--finish")
         self.under_load("finish")
         self.run(create)
+        self.run(sandbox.COMMANDS["one pod for each client"].replace("ClientIP", "None"))
 
     def step_tls(self):
         self.connect()
