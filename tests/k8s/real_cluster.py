@@ -14,6 +14,7 @@ from tests.k8s import rendered, sandbox
 from tests.k8s.stories import STORIES
 
 SKIPPED = 77
+LOGS = sandbox.ROOT / "build/results/kubernetes"
 
 
 def run_story(kind, steps):
@@ -35,6 +36,12 @@ def run_story(kind, steps):
     finally:
         story.disconnect()
     return story.delays
+
+
+def save_logs():
+    shutil.rmtree(LOGS, ignore_errors=True)
+    shutil.copytree(sandbox.STATE / "logs", LOGS)
+    print(f"the logs of the clients and of Kubernetes are in {LOGS}")
 
 
 def options():
@@ -71,6 +78,8 @@ def main():
             if steps := [step for step in kind.steps() if whole or step in chosen.names]:
                 faults += run_story(kind, steps)
     finally:
+        if faults:
+            save_logs()
         if chosen.keep:
             print(f"the cluster runs until: CLUSTER={sandbox.PLACE} tests/k8s/cluster.sh down")
         else:

@@ -66,9 +66,9 @@ class Story(sandbox.Namespace):
         """The method starts the clients, unless they run, with the credentials that exist by now."""
         if self.clients:
             return
-        secrets, settings = self.run("kubectl get secrets -o name").split(), {}
+        secrets, settings = self.run("kubectl get secrets -o name").split(), {"debug": "broker"}
         if "secret/lance-tls" in secrets:
-            settings = {"security.protocol": "SSL", "ssl.ca.pem": self.secret("lance-tls", "ca.crt")}
+            settings |= {"security.protocol": "SSL", "ssl.ca.pem": self.secret("lance-tls", "ca.crt")}
         if "secret/lance-user-shop" in secrets:
             settings |= {"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512",
                          "sasl.username": "shop",
