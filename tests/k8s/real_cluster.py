@@ -77,9 +77,9 @@ def main():
             whole = not chosen.names or kind.__name__.lower() in chosen.names
             if steps := [step for step in kind.steps() if whole or step in chosen.names]:
                 faults += run_story(kind, steps)
-    finally:
         if faults:
             save_logs()
+    finally:
         if chosen.keep:
             print(f"the cluster runs until: CLUSTER={sandbox.PLACE} tests/k8s/cluster.sh down")
         else:
