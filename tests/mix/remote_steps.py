@@ -13,7 +13,9 @@ from tests.system.lib.waiting import wait_for
 
 
 def rows(stage: Stage, topic: Topic) -> list[dict]:
-    return stage.insist("remote", "status", topic.name).json_lines()[0]["partitions"]
+    """Returns the status of each partition, without the members that are unknown (null)."""
+    found = stage.insist("remote", "status", topic.name).json_lines()[0]["partitions"]
+    return [{name: value for name, value in each.items() if value is not None} for each in found]
 
 
 def wait_for_all_records(stage: Stage, topic: Topic, member: str) -> None:

@@ -196,8 +196,8 @@ class TieredTopic:
         return next((each for each in rows if each["partition"] == partition), {})
 
     def told(self, member, partition=0):
-        """Returns a member of the status, which lacks it while the leader's answer is late."""
-        return wait_for(lambda: self.status(partition), lambda row: member in row,
+        """Returns a member of the status, which is null while the leader's answer is late."""
+        return wait_for(lambda: self.status(partition), lambda row: row.get(member) is not None,
                         what=f"the status of {self.name}/{partition} has {member}",
                         seconds=HANG_SECONDS)[member]
 
