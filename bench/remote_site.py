@@ -112,7 +112,8 @@ class RemoteSite(contextlib.ExitStack):
         """Moves all records of the topic to the bucket, and returns the bytes of its objects."""
         self.set(name, TIERED | {"local.retention.ms": "1"})
         wait_for(lambda: self.partitions(name),
-                 lambda rows: all(row["local_first_record"] == row["end_record"] for row in rows),
+                 lambda rows: all(row["end_record"] is not None
+                                  and row["local_first_record"] == row["end_record"] for row in rows),
                  what=f"{name} is only in the bucket", seconds=HANG_SECONDS, every=2)
         return sum(each["remote_bytes"] for each in self.partitions(name))
 
